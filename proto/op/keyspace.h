@@ -43,17 +43,12 @@
  *           all have the map forgets it
  *
  * LIMITS are about the whole keyspace: so many keys, so many bytes (of keys and
- * values). Each group decides by a share of its own, which its leader makes
- * larger or smaller by what the groups tell each other that they hold
- * (node/core/jobs/quota.h). A write that does not fit into the keyspace any
- * more is refused with QUOTA, one that does not fit into its group's share with
- * BUSY, until that is larger, some milliseconds later. While the nodes hear of
- * each other within milliseconds the whole exceeds a limit by at most one write
- * for each other group (of keys: by the number of groups less one, if writes
- * are of one key): groups that ask in the same moment may each take in what is
- * the last one. QUOTA follows only after all groups were asked what they hold
- * (node/core/order/recount.h); while one does not answer, the reply is BUSY.
- * Deletes are never refused.
+ * values). Each group decides by a share of its own. From level 11 on, shares
+ * are reservations, so the whole never exceeds a limit
+ * (node/core/order/recount.h). A write that does not fit into the keyspace is
+ * refused with QUOTA, after all groups were asked what they hold. One that does
+ * not fit into its group's share gets BUSY until that is larger: some
+ * milliseconds later, if all groups answer. Deletes are never refused.
  *
  * A keyspace whose keys live together lands in the group that has the fewest of
  * its kind, among those on the node that leads the fewest, as far as its

@@ -21,7 +21,7 @@
  *              NOT_MET        another round holds locks; the value is its id
  *              STALE_REQUEST  this number has finished; `version` is the
  *                             highest that has
- *            From level 11, a value of one byte asks only for the group's usage
+ *            From level 11, a value of 9 bytes asks only for the group's usage
  *            (node/core/order/recount.h).
  *   COMMIT   round | u64 clock | u32 chunk | u32 chunks | [u64 cut] |
  *            operations. The clock's top bit is set if there is a cut,

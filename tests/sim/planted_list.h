@@ -119,6 +119,9 @@
     X(PURGED_BY_HALF, "a purge leaves the fences of what it removes")          \
     X(TOLD_BEFORE, "a leader believes what it told when it led before")        \
     X(REFUSED_BY_REPORTS, "a limit refuses a write without a recount")         \
+    X(RECOUNTS_OVERLAP, "two recounts give away the same room")                \
+    X(COMMIT_LEAVES_SHARE, "a group keeps the room of what a round took")      \
+    X(ROUND_IS_FREE, "a round does not use up the reserve")                    \
     X(RECOUNT_IS_DEMAND, "a recount weighs as a client's transaction")         \
     X(CHANGE_TOLD_EARLY, "a changed keyspace is told before all groups know")  \
     X(OLD_MAP_CHANGES_MEMBERS, "a leader with an older map changes members")  \

@@ -87,6 +87,7 @@ void quotas_heard(struct quotas *all, const struct quota_use *use)
     q->keys += use->keys - u->keys;
     q->bytes += use->bytes - u->bytes;
     q->slots += use->slots - u->slots;
+    q->room = amount_less(amount_plus(q->room, use->room), u->room);
     q->changes += use->keys != u->keys || use->bytes != u->bytes || !u->index;
     *u = *use;
 }
@@ -112,6 +113,7 @@ void quotas_forget_group(struct quotas *all, uint32_t group)
         q->keys -= q->v[at].keys;
         q->bytes -= q->v[at].bytes;
         q->slots -= q->v[at].slots;
+        q->room = amount_less(q->room, q->v[at].room);
         q->changes++;
         q->n--;
         memmove(q->v + at, q->v + at + 1, (q->n - at) * sizeof *q->v);
@@ -143,11 +145,26 @@ uint64_t quota_share(const struct quota_ask *a, uint64_t *most)
         return a->own;
     if (a->groups == 1)
         return *most;
-    if (a->only_part)
-        return a->own + part;
     part += !part && left;
     /* No more than that: all groups may be asking now. */
     return a->own + (need <= left ? MAX_OF(part, need) : part);
+}
+
+struct amount quota_ahead(struct amount room, struct amount free,
+                          unsigned parts)
+{
+    const struct amount part = {free.keys / parts, free.bytes / parts};
+
+    return (struct amount){2 * room.keys < part.keys ? part.keys : 0,
+                           2 * room.bytes < part.bytes ? part.bytes : 0};
+}
+
+struct amount quota_lack(struct amount room, struct amount need,
+                         struct amount left)
+{
+    need.keys = need.keys <= left.keys ? need.keys : 0;
+    need.bytes = need.bytes <= left.bytes ? need.bytes : 0;
+    return amount_less(need, room);
 }
 
 /* ---- USE ---- */
@@ -172,13 +189,14 @@ static void add_line(struct buf *out, size_t begun, const struct quota_use *u)
 
 void quota_use_add(struct buf *out, size_t begun, const struct quota_use *u)
 {
+    const struct amount a = u->front ? u->pledge : u->room;
     const struct quota_use more = {.keyspace = QUOTA_EVICTS,
                                    .group = (uint32_t)u->slots,
-                                   .index = u->front, .keys = u->pledge.keys,
-                                   .bytes = u->pledge.bytes};
+                                   .index = u->front, .keys = a.keys,
+                                   .bytes = a.bytes};
 
     add_line(out, begun, u);
-    if (u->front || u->slots)
+    if (u->front || u->slots || !amount_is_zero(a))
         add_line(out, begun, &more);
 }
 
@@ -212,12 +230,13 @@ void quota_use_read(struct reader *rest, struct quota_use *out)
 
     read_line(rest, out);
     out->front = out->slots = 0;
-    out->pledge = (struct amount){0};
+    out->pledge = out->room = (struct amount){0};
     ahead = *rest;
     if (reader_u32(&ahead) != QUOTA_EVICTS)
         return;
     read_line(rest, &more);
     out->slots = more.group;
     out->front = more.index;
-    out->pledge = (struct amount){more.keys, more.bytes};
+    *(out->front ? &out->pledge : &out->room) =
+        (struct amount){more.keys, more.bytes};
 }

@@ -6,12 +6,12 @@
  * of what is left. The share goes into the group's log (LIMITS, keyspaces.h),
  * where it decides; here is only the arithmetic.
  *
+ * From LEVEL_OF_SHARED_LIMITS on, shares are reservations that only a recount
+ * raises (order/recount.h), and reports only say when to make one. Below it:
+ *
  *   left  = limit - all uses
  *   share = own use + max(left / 2G, what a refused write needs, if it is left)
  *   most  = own use + left: a write beyond it is refused for good
- *
- * From LEVEL_OF_SHARED_LIMITS on, a group gets more than left / 2G, and a
- * `most` below the limit, only with a recount (order/recount.h).
  *
  * A group that was never heard of is waited for, with shares of what is there
  * already; from QUOTA_SILENT_MS on it counts as if it had filled its part of
@@ -30,6 +30,7 @@
 
 #include <stdint.h>
 
+#include "node/machine/state/keyspaces.h"
 #include "proto/base/bytes.h"
 #include "proto/base/time.h"
 
@@ -40,25 +41,9 @@ enum { QUOTA_SILENT_MS = 3000, QUOTA_ROWS_MAX = 1024 };
 #define QUOTA_KNOWS UINT32_MAX
 
 /* One of this keyspace adds to the line before it: `group` is the number of
- * slots, `index` the front, `keys` and `bytes` the pledge. Below
- * LEVEL_OF_SHARED_LIMITS, only for keyspaces that evict. */
+ * slots, `index` the front, `keys` and `bytes` the pledge. Without a front,
+ * they are the room (from LEVEL_OF_SHARED_LIMITS on). */
 #define QUOTA_EVICTS (UINT32_MAX - 1)
-
-struct amount {
-    uint64_t keys, bytes;
-};
-
-static inline bool amount_is_zero(struct amount a)
-{
-    return !a.keys && !a.bytes;
-}
-
-/* a - b, but not below 0. */
-static inline struct amount amount_less(struct amount a, struct amount b)
-{
-    return (struct amount){a.keys - MIN_OF(a.keys, b.keys),
-                           a.bytes - MIN_OF(a.bytes, b.bytes)};
-}
 
 /* What a group holds of a keyspace. */
 struct quota_use {
@@ -69,20 +54,36 @@ struct quota_use {
     uint64_t front;       /* these three: eviction_plan.h */
     struct amount pledge;
     uint64_t slots;
+    struct amount room;   /* reserved, but not used */
+};
+
+/* An answer to a recount, or their sum. */
+struct holding {
+    struct amount used, room;
+    uint64_t slots; /* a checksum of those that `used` covers */
 };
 
 /* The recounts of one keyspace at one shard (order/recount.h). */
 struct recount {
     instant tight_until;
-    instant lacks_until; /* it is tight for a write that came here */
     /* When the latest began, and the latest that succeeded. */
     instant began, confirmed;
     instant passed;      /* when a write last went on without one */
     instant round_ended; /* the next round's must begin after that */
+    instant kept_until;  /* what the last one found is for those who waited */
+    uint64_t ticket;     /* its priority, until it has ended; else 0 */
+    uint64_t clock;      /* Lamport's, the upper half of tickets */
     unsigned waiting;    /* replies that the running one lacks */
-    bool incomplete;     /* a group has not answered the running one */
-    bool failed;         /* ... or the last that ended */
-    bool due;            /* a write needs another */
+    unsigned unapplied;  /* LIMITS that were proposed here */
+    struct holding sum;
+    struct amount left;  /* the limit less the usage, as last confirmed */
+    struct amount round_needs;
+    bool round_waits;    /* a round has postponed a transaction for that */
+    bool tightens;
+    bool asks_all;       /* the coordinator has answered */
+    bool is_spoiled;     /* an earlier one was answered meanwhile */
+    bool failed;         /* the last that ended */
+    bool due;            /* another is needed */
 };
 
 static inline bool recount_is_tight(const struct recount *c, instant now)
@@ -104,6 +105,7 @@ struct quota {
     struct quota_use *v;  /* by group */
     uint64_t keys, bytes; /* the sums */
     uint64_t slots;       /* SLOT_COUNT if they count each key once */
+    struct amount room;
     uint64_t changes;     /* grows with all that was heard */
     instant since;        /* when the first word of any group was heard */
     struct recount recount;
@@ -143,10 +145,17 @@ struct quota_ask {
     uint64_t own;       /* this group's use */
     uint64_t others;    /* the sum of those known */
     uint64_t wanted;    /* own use as a refused write would make it; 0: none */
-    bool only_part;     /* no more than left / 2G */
 };
 /* The share; `*most`: what it may become at most, as far as is known. */
 uint64_t quota_share(const struct quota_ask *a, uint64_t *most);
+
+/* Returns what a reservation with `room` gets ahead of need: a `parts`th of
+ * `free`, if it has less than half of that. */
+struct amount quota_ahead(struct amount room, struct amount free,
+                          unsigned parts);
+/* Returns what `room` lacks of `need`, in each measure where that is `left`. */
+struct amount quota_lack(struct amount room, struct amount need,
+                         struct amount left);
 
 /* USE: u8 1 if an answer is wanted | u8 0 | u16 0 | u32 n | n times {u32
  * keyspace | u32 group | u64 index | u64 keys | u64 bytes}. */

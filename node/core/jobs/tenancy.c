@@ -13,7 +13,7 @@
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
-enum { ASK_EVERY_MS = 20, ROOM_EVERY_MS = 100, RETRY_WITHIN_MS = 500 };
+enum { ASK_EVERY_MS = 20, ROOM_EVERY_MS = 100 };
 
 static bool leads(const struct replica *r)
 {
@@ -44,15 +44,15 @@ bool tenancy_is_counting(const struct replica *r, const struct map_keyspace *k)
     return k->counted_late && (!g || g->counting);
 }
 
-/* Counts the slots that the group's reported usage covers. With `arrived`, they
- * include those that it has taken over, or may be taking. */
-static uint32_t counted_slots(const struct machine *m, bool arrived)
+/* Gets the slots that the group's usage covers, and returns their number. With
+ * `arrived`, they include those that it has taken over. */
+static uint32_t counted_slots(const struct machine *m, bool arrived,
+                              uint8_t slots[MOVE_SLOT_BYTES])
 {
     const bool moving_count =
         m->move.phase == MOVE_OUT || m->move.phase == MOVE_FROZEN ||
         move_leftovers_are_counted(&m->move) ||
-        (arrived && (m->move.phase == MOVE_TAKEN ||
-                     (m->move.phase == MOVE_IN && m->move.whole)));
+        (arrived && m->move.phase == MOVE_TAKEN);
     uint32_t n = 0;
 
     for (unsigned i = 0; i < MOVE_SLOT_BYTES; i += 8) {
@@ -60,33 +60,36 @@ static uint32_t counted_slots(const struct machine *m, bool arrived)
         /* The slots of a finished move stay recorded. */
         uint64_t moving =
             m->move.phase == MOVE_NONE ? 0 : get_u64(m->move.slots + i);
-        n += (uint32_t)__builtin_popcountll(moving_count ? own | moving
-                                                         : own & ~moving);
+        own = moving_count ? own | moving : own & ~moving;
+        put_u64(slots + i, own);
+        n += (uint32_t)__builtin_popcountll(own);
     }
     return n;
 }
 
-/* What a group that is led here holds. Keys that have just moved may be counted
- * twice if that can only delay a write. Otherwise they may be left out. */
+/* What a group that is led here holds, without keys that have just come. */
 static struct quota_use use_of(const struct shard *s, const struct replica *r,
                                uint32_t keyspace)
 {
     const struct group_keyspace *g =
         keyspaces_find(&r->machine.keyspaces, keyspace);
-    const bool arrived =
-        s->map->level >= LEVEL_OF_SHARED_LIMITS && !(g && g->evict);
-    const struct move_held not_yet =
-        arrived ? (struct move_held){0} : came(r, keyspace);
+    const struct group_keyspace *told =
+        keyspaces_find(&r->jobs->told, keyspace);
+    const struct move_held not_yet = came(r, keyspace);
     struct quota_use u = {.keyspace = keyspace, .group = r->group,
                           .index = r->applied, .heard = s->now};
+    uint8_t slots[MOVE_SLOT_BYTES];
 
     if (g && !g->counting) {
         u.keys = g->keys - MIN_OF(g->keys, not_yet.keys);
         u.bytes = g->bytes - MIN_OF(g->bytes, not_yet.bytes);
     }
+    if (g && g->flags & KEYSPACE_RESERVED)
+        u.room = amount_plus(keyspaces_unused(g),
+                             told ? told->reserve : (struct amount){0});
     evictor_report(s, r, &u);
-    if (arrived || u.front)
-        u.slots = counted_slots(&r->machine, arrived);
+    if (u.front)
+        u.slots = counted_slots(&r->machine, false, slots);
     return u;
 }
 
@@ -109,13 +112,33 @@ struct recount *tenancy_recount(const struct shard *s, uint32_t keyspace)
                : NULL;
 }
 
-void tenancy_encode_use(const struct shard *s, const struct replica *r,
-                        uint32_t keyspace, struct buf *out)
+uint64_t tenancy_checksum(const uint8_t *slots)
 {
+    uint64_t sum = 0, factor = 1;
+
+    for (unsigned i = 0; i < MOVE_SLOT_BYTES; i += 4) {
+        factor *= UINT64_C(0x9e3779b97f4a7c15);
+        sum += factor * (slots ? get_u32(slots + i) : UINT32_MAX);
+    }
+    return sum;
+}
+
+struct holding tenancy_holding(const struct shard *s, const struct replica *r,
+                              uint32_t keyspace, struct buf *out)
+{
+    const struct group_keyspace *g =
+        keyspaces_find(&r->machine.keyspaces, keyspace);
     const struct quota_use u = use_of(s, r, keyspace);
+    struct holding t = {.room = keyspaces_unused(g)};
+    uint8_t slots[MOVE_SLOT_BYTES];
 
     quota_use_begin(out, false);
     quota_use_add(out, 0, &u);
+    counted_slots(&r->machine, true, slots);
+    t.slots = tenancy_checksum(slots);
+    if (g && !g->counting)
+        t.used = (struct amount){g->keys, g->bytes};
+    return t;
 }
 
 /* All that this shard has to tell, at most QUOTA_ROWS_MAX lines: the next ones
@@ -138,8 +161,11 @@ static void tell_uses(struct shard *s, bool ask)
             evictor_reported(s, &u);
             quota_use_add(&body, 0, &u);
             rows++;
+            t->review |= t->unreported && !k->evict;
         }
     }
+    if (t->review)
+        shard_wake_by(&t->next_recount, s->now);
     if (rows || ask)
         fanout_to_all(s, ITEM_USE, buf_slice(&body));
     buf_release(&body);
@@ -249,44 +275,35 @@ static uint8_t flags_of(const struct map_keyspace *k)
                              : 0;
 }
 
-/* Returns the usage that the writes with BUSY would lead to. */
-static struct amount wanted_of(const struct keyspaces *all, uint32_t keyspace)
+/* Returns the settings of `k`, without limits. */
+static struct keyspace_limits settings_of(const struct map_keyspace *k)
 {
-    const struct group_keyspace *g = keyspaces_find(all, keyspace);
-
-    return g ? (struct amount){g->wanted_keys, g->wanted_bytes}
-             : (struct amount){0};
+    return (struct keyspace_limits){.keyspace = k->id, .changed = k->changed,
+                                    .flags = flags_of(k),
+                                    .stream_ms = k->stream_ms,
+                                    .stream_content = k->stream_content,
+                                    .default_ttl_ms = k->default_ttl_ms};
 }
 
 /* After look_around(). */
 static struct keyspace_limits share_of(struct shard *s, struct replica *r,
-                                       const struct map_keyspace *k,
-                                       struct amount wanted)
+                                       const struct map_keyspace *k)
 {
-    const struct recount *c = tenancy_recount(s, k->id);
     const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, k->id);
-    const bool unsure = c && !PLANTED(REFUSED_BY_REPORTS) &&
-                        !(recount_covers_all(c) && q->slots == SLOT_COUNT);
     const struct quota_use *was = quota_of(q, r->group);
     const struct group_keyspace *g =
         keyspaces_find(&r->machine.keyspaces, k->id);
     struct quota_ask a = {.groups = s->map->n_groups - 1,
                           .unknown = unknown_of(s, q),
-                          .waiting = quota_is_new(q, s->now),
-                          .only_part = c && !recount_is_tight(c, s->now)};
-    struct keyspace_limits l = {.keyspace = k->id, .changed = k->changed,
-                                .flags = flags_of(k),
-                                .stream_ms = k->stream_ms,
-                                .stream_content = k->stream_content,
-                                .default_ttl_ms = k->default_ttl_ms};
+                          .waiting = quota_is_new(q, s->now)};
+    struct keyspace_limits l = settings_of(k);
 
     if (k->keys_max) {
         a.limit = k->keys_max;
         a.own = g ? g->keys : 0;
         a.others = q->keys - was->keys;
-        a.wanted = wanted.keys;
+        a.wanted = g ? g->wanted_keys : 0;
         l.keys_max = quota_share(&a, &l.keys_most);
-        l.keys_most = MAX_OF(l.keys_most, unsure ? a.limit : 0);
         l.flags |= l.keys_most > l.keys_max ? KEYSPACE_MORE_KEYS : 0;
         l.flags |= l.keys_max ? 0 : KEYSPACE_NO_KEYS;
     }
@@ -294,9 +311,8 @@ static struct keyspace_limits share_of(struct shard *s, struct replica *r,
         a.limit = k->bytes_max;
         a.own = g ? g->bytes : 0;
         a.others = q->bytes - was->bytes;
-        a.wanted = wanted.bytes;
+        a.wanted = g ? g->wanted_bytes : 0;
         l.bytes_max = quota_share(&a, &l.bytes_most);
-        l.bytes_most = MAX_OF(l.bytes_most, unsure ? a.limit : 0);
         l.flags |= l.bytes_most > l.bytes_max ? KEYSPACE_MORE_BYTES : 0;
         l.flags |= l.bytes_max ? 0 : KEYSPACE_NO_BYTES;
     }
@@ -344,7 +360,6 @@ static enum news news_of(struct shard *s, struct replica *r,
 {
     const struct group_keyspace *g =
         keyspaces_find(&r->machine.keyspaces, k->id);
-    const struct recount *c = tenancy_recount(s, k->id);
     uint64_t keys = g ? g->wanted_keys : 0, bytes = g ? g->wanted_bytes : 0;
     bool wanted = keys || bytes;
     bool less = l->keys_max < told->keys_max || l->bytes_max < told->bytes_max;
@@ -362,8 +377,6 @@ static enum news news_of(struct shard *s, struct replica *r,
                (room && instant_since(s->now, told->told_at).ms >=
                             ROOM_EVERY_MS);
 
-    if (c && (room || (due && recount_covers_all(c))))
-        return NEWS_NOW;
     if (due && all_heard(s, r, k, told->told_at))
         return NEWS_NOW;
     if (wanted)
@@ -391,15 +404,13 @@ void tenancy_update_quotas(struct shard *s, const struct map_keyspace *k)
 
 /* Is it time to look whether its share is still right? Seldom. */
 static bool is_to_be_looked_at(struct shard *s, const struct replica *r,
-                               const struct map_keyspace *k,
                                const struct group_keyspace *told)
 {
     const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, told->id);
-    const struct recount *c = tenancy_recount(s, k->id);
+    const struct group_keyspace *g =
+        keyspaces_find(&r->machine.keyspaces, told->id);
 
-    return !amount_is_zero(wanted_of(&r->machine.keyspaces, k->id)) ||
-           (c && (recount_covers_all(c) || told->keys_most < k->keys_max ||
-                  told->bytes_most < k->bytes_max)) ||
+    return (g && (g->wanted_keys || g->wanted_bytes)) ||
            (q && q->changes != told->looked_changes &&
             s->now.ms != told->looked_at.ms);
 }
@@ -417,13 +428,16 @@ static uint64_t looked(const struct shard *s, const struct quota *q,
 static bool propose(struct shard *s, struct replica *r,
                     const struct keyspace_limits *l, struct effects *fx)
 {
-    struct operation o = {.op = OP_KEYSPACE};
+    const bool reserved = l->flags & KEYSPACE_RESERVED;
+    struct operation o = {.op = OP_KEYSPACE,
+                          .argument = reserved ? l->keyspace : 0};
     struct buf value = {0};
     bool ok;
 
     keyspace_limits_encode(l, &value);
     o.value = buf_slice(&value);
-    ok = propose_own(s, r, &o, RECEIVER_SPREAD, fx);
+    ok = propose_own(s, r, &o, reserved ? RECEIVER_RECOUNT : RECEIVER_SPREAD,
+                     fx);
     buf_release(&value);
     if (ok)
         keyspaces_limit(&r->jobs->told, l);
@@ -437,25 +451,17 @@ static enum status tell_limits(struct shard *s, struct replica *r,
                                struct effects *fx)
 {
     struct group_keyspace *told = keyspaces_find(&r->jobs->told, k->id);
-    bool first = !told || told->changed < k->changed;
+    bool first =
+        !told || told->changed < k->changed || told->flags & KEYSPACE_RESERVED;
     enum news news = NEWS_NOW;
-    struct amount wanted;
     const struct quota *q;
     struct keyspace_limits l;
-    bool kept;
 
-    if (!first && !is_to_be_looked_at(s, r, k, told))
+    if (!first && !is_to_be_looked_at(s, r, told))
         return STATUS_OK;
-    /* Other writes must not take back the share that a retry will need. */
-    wanted = wanted_of(&r->machine.keyspaces, k->id);
-    kept = !first && amount_is_zero(wanted) &&
-           (told->wanted_keys || told->wanted_bytes) &&
-           instant_since(s->now, told->told_at).ms < RETRY_WITHIN_MS;
-    if (kept)
-        wanted = wanted_of(&r->jobs->told, k->id);
     look_around(s, k->id);
     q = quotas_find(&s->jobs->tenancy.quotas, k->id);
-    l = share_of(s, r, k, wanted);
+    l = share_of(s, r, k);
     if (!first) {
         news = news_of(s, r, k, told, &l);
         told->looked_at = s->now;
@@ -468,14 +474,50 @@ static enum status tell_limits(struct shard *s, struct replica *r,
     told = keyspaces_find(&r->jobs->told, k->id);
     told->looked_at = s->now;
     told->looked_changes = looked(s, q, NEWS_NONE);
-    if (!kept)
-        told->told_at = s->now;
-    if (tenancy_recount(s, k->id) && recount_covers_all(&q->recount)) {
-        told->wanted_keys = wanted.keys;
-        told->wanted_bytes = wanted.bytes;
-        tenancy_tell_soon(s, false); /* the others' shares shrink with it */
-    }
+    told->told_at = s->now;
     return STATUS_OK;
+}
+
+bool tenancy_reserve(struct shard *s, struct replica *r,
+                     const struct map_keyspace *k, struct amount more,
+                     struct amount most, bool drops, struct effects *fx)
+{
+    struct keyspace_limits l = settings_of(k);
+    struct recount *c = tenancy_recount(s, k->id);
+
+    l.keys_max = more.keys;
+    l.bytes_max = more.bytes;
+    l.keys_most = most.keys;
+    l.bytes_most = most.bytes;
+    l.drops = drops;
+    l.flags |= KEYSPACE_RESERVED | (k->keys_max ? KEYSPACE_NO_KEYS : 0) |
+               (k->bytes_max ? KEYSPACE_NO_BYTES : 0) |
+               (most.keys ? KEYSPACE_MORE_KEYS : 0) |
+               (most.bytes ? KEYSPACE_MORE_BYTES : 0);
+    c->unapplied++; /* first, as the reply may come at once */
+    if (propose(s, r, &l, fx))
+        return true;
+    c->unapplied--;
+    return false;
+}
+
+/* Only a recount adds to a reservation, and only its writes meet its `most`. */
+static enum status tell_reserved(struct shard *s, struct replica *r,
+                                 const struct map_keyspace *k,
+                                 struct effects *fx)
+{
+    const struct group_keyspace *told = keyspaces_find(&r->jobs->told, k->id);
+    const struct amount limit = {k->keys_max, k->bytes_max};
+
+    if (told && told->changed >= k->changed &&
+        told->flags & KEYSPACE_RESERVED &&
+        (recount_covers_all(tenancy_recount(s, k->id)) ||
+         PLANTED(REFUSED_BY_REPORTS) ||
+         (told->keys_most == limit.keys && told->bytes_most == limit.bytes)))
+        return STATUS_OK;
+    return tenancy_reserve(s, r, k, (struct amount){0}, limit, false, fx)
+               ? STATUS_OK
+               : STATUS_BUSY;
 }
 
 void tenancy_tell_again(struct replica *r)
@@ -552,6 +594,10 @@ enum status tenancy_tell(struct shard *s, struct replica *r,
 {
     if (k->evict)
         return tell_policy(s, r, k, fx);
+    if (is_shared(k) && !quotas_find(&s->jobs->tenancy.quotas, k->id))
+        look_around(s, k->id);
+    if (tenancy_recount(s, k->id))
+        return tell_reserved(s, r, k, fx);
     if (k->counted && !keyspace_is_together(k->id) &&
         !tenancy_is_counting(r, k))
         return tell_limits(s, r, k, fx);
@@ -573,8 +619,8 @@ enum status tenancy_admit(struct shard *s, struct replica *r,
     return tenancy_tell(s, r, k, fx);
 }
 
-void tenancy_whole_room(const struct shard *s, const struct replica *r,
-                        uint32_t keyspace, uint64_t *keys, uint64_t *bytes)
+void tenancy_room(const struct shard *s, const struct replica *r,
+                  uint32_t keyspace, uint64_t *keys, uint64_t *bytes)
 {
     const struct map_keyspace *k = map_keyspace_find(s->map, keyspace);
     const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, keyspace);
@@ -587,6 +633,8 @@ void tenancy_whole_room(const struct shard *s, const struct replica *r,
         *bytes = refusals & KEYSPACE_NO_BYTES ? 0 : *bytes;
         return;
     }
+    if (tenancy_recount(s, keyspace))
+        return; /* the coordinator has its own */
     if (q) {
         all.keys += q->keys - (was ? was->keys : 0);
         all.bytes += q->bytes - (was ? was->bytes : 0);
@@ -595,19 +643,4 @@ void tenancy_whole_room(const struct shard *s, const struct replica *r,
         *keys = MIN_OF(*keys, k->keys_max - MIN_OF(all.keys, k->keys_max));
     if (k && k->bytes_max)
         *bytes = MIN_OF(*bytes, k->bytes_max - MIN_OF(all.bytes, k->bytes_max));
-}
-
-void tenancy_room(const struct shard *s, const struct replica *r,
-                  uint32_t keyspace, uint64_t *keys, uint64_t *bytes)
-{
-    const struct group_keyspace *g =
-        keyspaces_counted(&r->machine.keyspaces, keyspace);
-
-    tenancy_whole_room(s, r, keyspace, keys, bytes);
-    if (!g || g->evict || g->counting || !tenancy_recount(s, keyspace))
-        return;
-    if (g->keys_max || g->flags & KEYSPACE_NO_KEYS)
-        *keys = MIN_OF(*keys, g->keys_max - MIN_OF(g->keys, g->keys_max));
-    if (g->bytes_max || g->flags & KEYSPACE_NO_BYTES)
-        *bytes = MIN_OF(*bytes, g->bytes_max - MIN_OF(g->bytes, g->bytes_max));
 }

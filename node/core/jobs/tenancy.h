@@ -22,6 +22,7 @@ struct tenancy {
     instant next_recount;
     struct buf questions;
     uint64_t tickets;
+    bool review;               /* all reservations are to be looked at */
 };
 
 /* ---- for requests ---- */
@@ -34,10 +35,6 @@ enum status tenancy_admit(struct shard *s, struct replica *r,
 /* Lowers `*keys` and `*bytes`, which the caller must initialize, to the known
  * room under the keyspace's limits. A keyspace with an eviction policy has
  * unlimited room, or none while it refuses writes. */
-void tenancy_whole_room(const struct shard *s, const struct replica *r,
-                        uint32_t keyspace, uint64_t *keys, uint64_t *bytes);
-/* The same, but no more than the rest of the group's share, if a recount can
- * find more. */
 void tenancy_room(const struct shard *s, const struct replica *r,
                   uint32_t keyspace, uint64_t *keys, uint64_t *bytes);
 /* Returns NULL unless several groups share the keyspace's limits, and the level
@@ -50,6 +47,10 @@ struct recount *tenancy_recount(const struct shard *s, uint32_t keyspace);
  * group lacks them or they have changed. Returns BUSY if proposing fails. */
 enum status tenancy_tell(struct shard *s, struct replica *r,
                          const struct map_keyspace *k, struct effects *fx);
+/* Proposes a change of a RESERVED share: see struct keyspace_limits. */
+bool tenancy_reserve(struct shard *s, struct replica *r,
+                     const struct map_keyspace *k, struct amount more,
+                     struct amount most, bool drops, struct effects *fx);
 /* Forgets which settings were proposed, so that they are proposed again. */
 void tenancy_tell_again(struct replica *r);
 
@@ -60,9 +61,12 @@ bool tenancy_is_counting(const struct replica *r, const struct map_keyspace *k);
 /* Updates `quotas` for the groups led here, if groups share the limits of
  * `k`. */
 void tenancy_update_quotas(struct shard *s, const struct map_keyspace *k);
-/* Fills the empty `out` with a USE item for one group and keyspace. */
-void tenancy_encode_use(const struct shard *s, const struct replica *r,
-                        uint32_t keyspace, struct buf *out);
+/* Returns the group's usage, and fills the empty `out` with its USE item. */
+struct holding tenancy_holding(const struct shard *s, const struct replica *r,
+                              uint32_t keyspace, struct buf *out);
+/* Returns the checksum of a slot table, or with NULL, of all slots. Those of
+ * disjoint tables add up. */
+uint64_t tenancy_checksum(const uint8_t *slots);
 /* Schedules a usage report within 20 ms. `ask` requests the peers' usage
  * too. */
 void tenancy_tell_soon(struct shard *s, bool ask);

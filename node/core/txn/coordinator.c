@@ -348,8 +348,9 @@ static void note_usage(struct shard *s, const struct coordinator *c)
     for (unsigned i = 0; i < remote_groups(c->round->remote); i++)
         if (remote_group(c->round->remote, i)->lacked_room)
             recount_lacked_room(s, c->keyspace);
-    if (c->round->run.large || txn_round_has_writes(c->round))
-        recount_round_ended(s, c->keyspace);
+    if (c->round->run.large || c->round->run.room.lacks ||
+        txn_round_has_writes(c->round))
+        recount_round_ended(s, c->keyspace, &c->round->run);
 }
 
 void txn_round_end(struct shard *s, struct coordinator *c)

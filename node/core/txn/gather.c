@@ -665,7 +665,8 @@ static void end_pass(struct shard *s, struct coordinator *c,
     next->outgrown |= run->next == STATUS_INCOMPLETE && run->outgrown;
     next->slow |= run->next == STATUS_INCOMPLETE && !run->outgrown;
     gather_size_next_round(c);
-    if (keep_decided(s, round) && admit_messages(s, round)) {
+    if (keep_decided(s, round) && recount_charge(r, run) &&
+        admit_messages(s, round)) {
         txn_round_move(round, run->large ? TXN_STAGING : TXN_READY);
         flushall_after_pass(s, c, r, fx);
     } else {

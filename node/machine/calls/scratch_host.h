@@ -8,6 +8,7 @@
 #define NODE_MACHINE_CALLS_SCRATCH_HOST_H
 
 #include "node/machine/calls/call.h"
+#include "node/machine/state/keyspaces.h"
 #include "proto/base/blob.h"
 
 /* Gets the record of a store key, which must stay valid until the next read.
@@ -133,8 +134,9 @@ void scratch_host_speculate(struct scratch_host *d, bool on);
 void scratch_host_undo_script(struct scratch_host *d);
 
 /* Gets the keys and quota bytes that the current script adds to the
- * keyspace. */
-void scratch_host_growth(struct scratch_host *d, int64_t *keys, int64_t *bytes);
+ * keyspace. Returns the same for only the keys that grow. */
+struct amount scratch_host_growth(struct scratch_host *d, int64_t *keys,
+                                  int64_t *bytes);
 /* Returns the earliest deadline on which the current script depends, or
  * UINT64_MAX. This covers keys that it read after an earlier script wrote them,
  * and hash fields that it read and may not have created itself. */

@@ -385,15 +385,23 @@ static int64_t weight_of(const struct row *row, const struct scratch_record *k)
                       : 0;
 }
 
-void scratch_host_growth(struct scratch_host *d, int64_t *keys, int64_t *bytes)
+struct amount scratch_host_growth(struct scratch_host *d, int64_t *keys,
+                                  int64_t *bytes)
 {
+    struct amount gross = {0};
+
     keep_last_call(d);
     *keys = *bytes = 0;
     for (size_t at = 0; at < d->undo.size; at += sizeof(struct undo)) {
         const struct undo *u = undo_at(d, at);
         if (u->row->key.data[0] != LAYOUT_DATA)
             continue;
+        const int64_t more =
+            weight_of(u->row, &u->row->now) - weight_of(u->row, &u->was);
         *keys += u->row->now.present - u->was.present;
-        *bytes += weight_of(u->row, &u->row->now) - weight_of(u->row, &u->was);
+        *bytes += more;
+        gross.keys += u->row->now.present && !u->was.present;
+        gross.bytes += (uint64_t)MAX_OF(more, 0);
     }
+    return gross;
 }

@@ -464,6 +464,10 @@ static enum status count(const struct doing *d,
         g->overdraft += (uint64_t)MAX_OF(sum->weight, 0);
         st = STATUS_OK;
     }
+    /* The coordinator has paid for the growth, except for a consumer's. */
+    if (d->commit && !(sum->drains && sum->weight > 0) &&
+        !PLANTED(COMMIT_LEAVES_SHARE))
+        keyspaces_shift(g, sum->keys, sum->weight);
     if (st == STATUS_OK)
         keyspaces_count(&d->m->keyspaces, g, sum->keys, sum->weight);
     return st;

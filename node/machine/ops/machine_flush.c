@@ -71,6 +71,8 @@ void machine_flush_range(struct doing *d, uint64_t version)
     if (g && g->evict)
         machine_drop_index(d, g->id);
     if (g) {
+        /* The flush's transaction may go on to fill the whole keyspace. */
+        keyspaces_shift(g, -INT64_MAX, -INT64_MAX);
         keyspaces_count(&d->m->keyspaces, g, (int64_t)(0 - g->keys),
                         (int64_t)(0 - g->bytes));
         g->counting = false;

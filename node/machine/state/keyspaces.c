@@ -25,6 +25,7 @@ enum {
     STORED_VOLATILE_LRU = 3, /* no group has the policy UNUSED */
     INDEXING = 4,
     COUNTING = 8,
+    DROPS = 128,       /* in the flags of LIMITS */
 };
 
 void keyspaces_clear(struct keyspaces *k)
@@ -286,9 +287,22 @@ void keyspaces_write(struct keyspaces *k, struct write_set *set)
     k->n_changed = 0;
 }
 
+/* Returns one measure of the share that RESERVED limits lead to. `*flags` keeps
+ * `none` only if that is 0. */
+static uint64_t reserved(uint64_t share, uint64_t use, uint64_t more,
+                         uint64_t most, uint8_t *flags, uint8_t none)
+{
+    if (more)
+        share = MIN_OF(MAX_OF(share, use) + more - 1, most);
+    if (share)
+        *flags &= (uint8_t)~none;
+    return share;
+}
+
 void keyspaces_limit(struct keyspaces *k, const struct keyspace_limits *l)
 {
     bool was_counted = keyspaces_counted(k, l->keyspace);
+    uint8_t flags = l->flags;
     struct group_keyspace *g;
 
     if (keyspaces_is_purged(k, l->keyspace))
@@ -301,9 +315,21 @@ void keyspaces_limit(struct keyspaces *k, const struct keyspace_limits *l)
     if (g->evict != l->evict)
         g->indexing = l->evict != EVICT_NONE;
     g->evict = l->evict;
+    if (l->drops || g->changed < l->changed ||
+        !(g->flags & KEYSPACE_RESERVED)) {
+        g->keys_max = g->bytes_max = 0;
+        g->reserve = (struct amount){0};
+    }
     g->changed = l->changed;
-    g->keys_max = l->keys_max;
-    g->bytes_max = l->bytes_max;
+    if (flags & KEYSPACE_RESERVED) {
+        g->keys_max = reserved(g->keys_max, g->keys, l->keys_max, l->keys_most,
+                               &flags, KEYSPACE_NO_KEYS);
+        g->bytes_max = reserved(g->bytes_max, g->bytes, l->bytes_max,
+                                l->bytes_most, &flags, KEYSPACE_NO_BYTES);
+    } else {
+        g->keys_max = l->keys_max;
+        g->bytes_max = l->bytes_max;
+    }
     g->keys_most = l->keys_most;
     g->bytes_most = l->bytes_most;
     g->default_ttl_ms = l->default_ttl_ms;
@@ -312,8 +338,9 @@ void keyspaces_limit(struct keyspaces *k, const struct keyspace_limits *l)
         g->stream_content = l->stream_ms ? l->stream_content : 0;
         g->stream_changed = l->stream_ms ? l->changed : 0;
     }
-    g->flags = l->flags;
-    g->wanted_keys = g->wanted_bytes = 0;
+    g->flags = flags;
+    if (!l->drops)
+        g->wanted_keys = g->wanted_bytes = 0;
     keyspaces_changed(k, g);
 }
 
@@ -382,6 +409,17 @@ void keyspaces_moved(struct keyspaces *k, struct group_keyspace *g,
     keyspaces_count(k, g, keys, bytes);
 }
 
+void keyspaces_shift(struct group_keyspace *g, int64_t keys, int64_t bytes)
+{
+    if (!(g->flags & KEYSPACE_RESERVED) || g->counting)
+        return;
+    shift(g, &g->keys_max, keys, KEYSPACE_NO_KEYS);
+    shift(g, &g->bytes_max, bytes, KEYSPACE_NO_BYTES);
+    /* What comes may have left another group. What goes may be deleted. */
+    g->keys_most += g->keys_most ? (uint64_t)MAX_OF(keys, 0) : 0;
+    g->bytes_most += g->bytes_most ? (uint64_t)MAX_OF(bytes, 0) : 0;
+}
+
 /* Does `use` grow beyond the share `max`? */
 static bool is_over(uint64_t use, int64_t more, uint64_t max, bool none)
 {
@@ -440,7 +478,7 @@ void keyspace_limits_encode(const struct keyspace_limits *l, struct buf *out)
     buf_u64(out, l->changed);
     buf_u64(out, l->keys_max);
     buf_u64(out, l->bytes_max);
-    buf_u8(out, l->flags);
+    buf_u8(out, l->flags | (l->drops ? DROPS : 0));
     buf_u64(out, l->keys_most);
     buf_u64(out, l->bytes_most);
     /* Earlier programs, who may follow, stop at what they do not know. */
@@ -465,6 +503,8 @@ enum status keyspace_limits_decode(struct slice value,
     out->keys_max = reader_u64(&r);
     out->bytes_max = reader_u64(&r);
     out->flags = reader_left(&r) ? reader_u8(&r) : 0;
+    out->drops = out->flags & KEYSPACE_RESERVED && out->flags & DROPS;
+    out->flags ^= out->drops ? DROPS : 0;
     out->keys_most = out->bytes_most = out->default_ttl_ms = 0;
     if (reader_left(&r)) {
         out->keys_most = reader_u64(&r);

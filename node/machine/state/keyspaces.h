@@ -24,7 +24,12 @@
  * The limits are this group's share for now (quota.h); the flags say whether
  * there is more to be had, `most` how much. With an eviction policy they are
  * the whole limits, and refuse only a command that alone exceeds one, or with
- * NO_KEYS and NO_BYTES any that adds to it. Pure. */
+ * NO_KEYS and NO_BYTES any that adds to it.
+ *
+ * LIMITS with the flag RESERVED are relative, as COMMITs and moves may shift
+ * the share before they apply. A `max` above 0 raises it to the usage and then
+ * by `max` - 1, up to `most`. NO_KEYS and NO_BYTES mark what is limited. The
+ * share starts from 0 with new settings. Pure. */
 #ifndef NODE_MACHINE_STATE_KEYSPACES_H
 #define NODE_MACHINE_STATE_KEYSPACES_H
 
@@ -43,10 +48,37 @@ enum keyspace_limit_flag {
     KEYSPACE_UNCOUNTED = 16, /* nobody counts its keys: only the default time
                                 to live was told */
     KEYSPACE_COUNTED_LATE = 32, /* it may have keys that were not counted */
-    KEYSPACE_LIMIT_FLAGS = 63,
+    KEYSPACE_RESERVED = 64,  /* level 11: the share is a reservation */
+    KEYSPACE_LIMIT_FLAGS = 127,
 };
 
 enum { KEYSPACE_OVERDRAFT_BYTES = 64 << 20 };
+
+struct amount {
+    uint64_t keys, bytes;
+};
+
+static inline bool amount_is_zero(struct amount a)
+{
+    return !a.keys && !a.bytes;
+}
+
+/* a - b, but not below 0. */
+static inline struct amount amount_less(struct amount a, struct amount b)
+{
+    return (struct amount){a.keys - MIN_OF(a.keys, b.keys),
+                           a.bytes - MIN_OF(a.bytes, b.bytes)};
+}
+
+static inline struct amount amount_plus(struct amount a, struct amount b)
+{
+    return (struct amount){a.keys + b.keys, a.bytes + b.bytes};
+}
+
+static inline bool amount_exceeds(struct amount a, struct amount b)
+{
+    return a.keys > b.keys || a.bytes > b.bytes;
+}
 
 struct group_keyspace {
     uint32_t id;
@@ -83,6 +115,11 @@ struct group_keyspace {
      * they still are right, with what was known then. */
     instant told_at, looked_at;
     uint64_t looked_changes; /* UINT64_MAX: it is to look again */
+    /* Also the leader's alone (order/recount.h): */
+    uint64_t recount;       /* the last that began while it led */
+    struct amount reported; /* the usage that it gave that recount */
+    struct amount reserve;  /* for the rounds that it coordinates */
+    bool is_exclusive;      /* no recount can be under way */
 };
 
 /* Keyspaces first..last were all purged. */
@@ -133,6 +170,7 @@ struct keyspace_limits {
     uint8_t evict; /* enum evict_policy */
     uint64_t stream_ms;
     uint8_t stream_content; /* ignored without a stream */
+    bool drops;             /* with RESERVED: the share starts from 0 */
 };
 /* The settings of a keyspace as of epoch `changed`; of older epochs than those
  * known they are passed over. */
@@ -161,10 +199,22 @@ void keyspaces_count(struct keyspaces *k, struct group_keyspace *g,
 void keyspaces_moved(struct keyspaces *k, struct group_keyspace *g,
                      int64_t keys, int64_t bytes);
 
+/* Returns the unused part of the share. */
+static inline struct amount keyspaces_unused(const struct group_keyspace *g)
+{
+    return g && !g->evict && !g->counting
+               ? amount_less((struct amount){g->keys_max, g->bytes_max},
+                             (struct amount){g->keys, g->bytes})
+               : (struct amount){0};
+}
+/* Changes a RESERVED share by what a COMMIT adds or removes. */
+void keyspaces_shift(struct group_keyspace *g, int64_t keys, int64_t bytes);
+
 /* LIMITS command's value (an OP_KEYSPACE of a data group): u32 keyspace | u64
  * changed | u64 keys max | u64 bytes max | u8 flags | u64 keys most | u64 bytes
  * most | u64 default ttl | u8 evict | u64 stream (trailing fields from `flags`
- * on may be missing: 0). PURGE's: u32 keyspace. */
+ * on may be missing: 0). The top bit of `flags` is `drops`. PURGE's: u32
+ * keyspace. */
 void keyspace_limits_encode(const struct keyspace_limits *l, struct buf *out);
 enum status keyspace_limits_decode(struct slice value,
                                    struct keyspace_limits *out);

@@ -31,10 +31,7 @@ struct remote_group {
     uint32_t id;
     bool lost; /* its locks and records are no longer valid */
     struct lock_grant grant;
-    /* The keyspace may have more room than `grant` says, so a transaction that
-     * exceeds that is postponed instead of refused. */
-    bool may_find_room;
-    bool lacked_room; /* set by a pass that did either */
+    bool lacked_room; /* a pass has refused a transaction for that */
 };
 
 struct remote *remote_new(uint32_t keyspace, uint64_t seed, size_t bytes_max);

@@ -388,14 +388,43 @@ static bool execute_task(struct pass *x, const struct operation *o,
     return true;
 }
 
+/* Charges a task to the coordinator's reserve, or postpones it. */
+static void charge(struct pass *x, int64_t keys, int64_t weight,
+                   struct amount gross)
+{
+    struct round_room *room = &x->r->room;
+    const bool flushed = x->context.flushed;
+    const struct amount net = {
+        (uint64_t)MAX_OF(x->keys + keys, (int64_t)room->net.keys),
+        (uint64_t)MAX_OF(x->weight + weight, (int64_t)room->net.bytes)};
+
+    if (amount_is_zero(gross))
+        return;
+    gross = amount_plus(gross, room->gross);
+    if (flushed ? !room->is_exclusive
+                : amount_exceeds(room->is_exclusive ? net : gross,
+                                 room->reserve)) {
+        room->needs = room->lacks || flushed ? room->needs : net;
+        room->lacks = true;
+        script_context_stop(&x->context, STATUS_UNAVAILABLE, NULL);
+    } else if (flushed) {
+        room->refills = true;
+    } else {
+        room->net = net;
+        room->gross = gross;
+    }
+}
+
 /* Checks the task's growth against the quotas. Deletes are never refused. */
 static void check_limits(struct pass *x)
 {
     const struct remote *t = x->r->remote;
     bool drains = x->drains && x->drains == x->calls;
+    bool overdraws = drains && !x->context.flushed;
     int64_t keys, weight;
+    const struct amount gross =
+        scratch_host_growth(x->context.scratch, &keys, &weight);
 
-    scratch_host_growth(x->context.scratch, &keys, &weight);
     if ((x->context.flushed || !drains) &&
         ((x->r->quota_keys && keys > (int64_t)x->r->quota_keys) ||
          (x->r->quota_bytes && weight > (int64_t)x->r->quota_bytes)))
@@ -405,14 +434,15 @@ static void check_limits(struct pass *x)
         const bool over =
             (keys > 0 && x->keys + keys > (int64_t)g->grant.keys_left) ||
             (weight > 0 && x->weight + weight > (int64_t)g->grant.bytes_left);
+        overdraws &= !g->grant.overdrawn;
         if (!over || g->lost || (drains && !g->grant.overdrawn) ||
             x->context.stop)
             continue;
         g->lacked_room = true;
-        script_context_stop(
-            &x->context, g->may_find_room ? STATUS_UNAVAILABLE : STATUS_QUOTA,
-            NULL);
+        script_context_stop(&x->context, STATUS_QUOTA, NULL);
     }
+    if (!x->context.stop && x->r->room.is_reserved && !overdraws)
+        charge(x, keys, weight, gross);
     if (x->context.stop)
         return;
     x->keys += keys;

@@ -2,7 +2,8 @@
  *
  * Each asker has one keyspace after the other, and nobody else writes there: so
  * it knows what is in it. What a group has counted is what its store holds, and
- * of what was dropped nothing stays. A write that fits is never refused. */
+ * of what was dropped nothing stays. A write that fits is never refused, and
+ * one that adds data never ends above a limit. */
 #include "tests/sim/rows/rows.h"
 
 #include <inttypes.h>
@@ -472,10 +473,37 @@ static void told_quota(struct asker *x, const struct tenant *k)
                   keys, bytes, limits->keys_max, limits->bytes_max);
 }
 
+/* Call after a write to a key that held `was`. Keys that may have expired are
+ * left out. */
+static void check_limits(struct asker *x, const struct tenant *k,
+                         struct belonging was)
+{
+    const struct keyspace_change *limits = &k->settings;
+    const bool adds_bytes =
+        !was.present || k->of[x->group][k->which].size > was.size;
+    uint64_t keys = 0, bytes = 0;
+
+    for (uint32_t g = 1; g <= x->of->groups; g++)
+        for (unsigned i = 0; i < KEYS; i++) {
+            const struct belonging *b = &k->of[g][i];
+            if (!b->known || !b->present || b->deadline)
+                continue;
+            keys++;
+            bytes += key_of(x->of, g, x->number, i).size + b->size;
+        }
+    if (k->asked_at_11 && was.known &&
+        ((!was.present && limits->keys_max && keys > limits->keys_max) ||
+         (adds_bytes && limits->bytes_max && bytes > limits->bytes_max)))
+        rows_fail(x, "accepted, but it leads to %" PRIu64 " keys of %" PRIu64
+                  " bytes, and the limits are %" PRIu64 ", %" PRIu64,
+                  keys, bytes, limits->keys_max, limits->bytes_max);
+}
+
 static void told_data(struct asker *x, struct tenant *k,
                       const struct reply *r)
 {
     struct belonging *b = &k->of[x->group][k->which];
+    const struct belonging was = *b;
 
     if (r->status == STATUS_EXPIRED) {
         b->known = false;
@@ -494,6 +522,7 @@ static void told_data(struct asker *x, struct tenant *k,
     switch (k->step) {
     case STEP_SET:
         told_set(x, k, b, r);
+        check_limits(x, k, was);
         break;
     case STEP_DELETE:
         if (b->known)
@@ -502,6 +531,7 @@ static void told_data(struct asker *x, struct tenant *k,
         break;
     case STEP_APPEND:
         told_append(x, k, b, r);
+        check_limits(x, k, was);
         break;
     case STEP_GET:
         told_get(x, b, r);

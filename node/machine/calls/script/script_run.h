@@ -17,6 +17,7 @@
 #include <stdatomic.h>
 
 #include "node/machine/calls/script/script_context.h"
+#include "node/machine/state/keyspaces.h"
 #include "proto/base/time.h"
 #include "proto/slot_set.h"
 
@@ -122,6 +123,14 @@ struct script_run {
     bool outgrown;         /* if `next` is INCOMPLETE: that was the reason */
     /* The quotas that refuse writes, or 0. All is free after a flush. */
     uint64_t quota_keys, quota_bytes;
+    struct round_room {    /* see core/order/recount.h */
+        struct amount reserve;
+        bool is_reserved, is_exclusive;
+        struct amount net, gross; /* the decided tasks' highest growth */
+        struct amount needs;      /* `net` with a task that `lacks` room */
+        bool lacks;
+        bool refills;             /* it adds keys after a flush */
+    } room;
     bool lacks;            /* tasks[done] ran with records missing */
     bool killed;           /* tasks[done] also received a SCRIPT KILL */
     bool large;            /* one task's writes need several entries */

@@ -3,6 +3,8 @@
 #include "tests/unit/node/core/txn/crossing.h"
 
 #include "node/core/jobs/jobs.h"
+#include "proto/call/eval.h"
+#include "proto/op/flushdb.h"
 #include "proto/op/keyspace.h"
 #include "tests/unit/node/core/slot_moves.h"
 
@@ -64,6 +66,21 @@ static void delete(const char *key)
     assert_int_equal(outcome(key, on_key(OP_DELETE, key)), STATUS_OK);
 }
 
+/* Returns what the groups hold together, once all is applied. */
+static struct amount usage(void)
+{
+    const char *const tags[] = {X, Y, Z};
+    struct amount sum = {0};
+
+    trial_run(&sim, 200);
+    for (unsigned i = 0; i < ARRAY_LEN(tags); i++) {
+        const struct group_keyspace *g =
+            keyspaces_find(&replica_of(tags[i])->machine.keyspaces, 0);
+        sum = amount_plus(sum, (struct amount){g->keys, g->bytes});
+    }
+    return sum;
+}
+
 static void fill(const char *tag, unsigned n)
 {
     for (unsigned i = 0; i < n; i++)
@@ -101,6 +118,148 @@ CROSSING_TEST(the_last_byte_is_free_for_any_group)
     assert_int_equal(set_bytes(Y, 900), STATUS_QUOTA);
     assert_int_equal(set_bytes(Y, 899), STATUS_OK);
     assert_int_equal(set_bytes(Z, 0), STATUS_QUOTA);
+}
+
+/* Each group gets a write at the same moment. If `with_rounds`, so does the
+ * coordinator. */
+static void race(unsigned turns, bool with_rounds)
+{
+    const char *const tags[] = {X, Y, Z};
+
+    for (unsigned i = 0; i < turns; i++) {
+        struct told *x[4];
+        unsigned n = 0;
+        for (; n < 3; n++)
+            x[n] = ask(leader_of(tags[n]), n,
+                       on_key(OP_SET, key_in(tags[n], i)), 0);
+        if (with_rounds)
+            x[n++] = ask(leader_of(X), 3,
+                         multi("mset {%s}m%u 1 {%s}m%u 1", Y, i, Z, i), 0);
+        while (n)
+            text_of(x[--n]);
+        trial_run(&sim, i % 6);
+    }
+}
+
+CROSSING_TEST(concurrent_writers_get_exactly_the_limit)
+{
+    for (unsigned keys = 20; keys <= 100; keys += 20) {
+        limit_keys(keys);
+        race(keys * 4 / 5, false);
+        assert_int_equal(usage().keys, keys);
+    }
+}
+
+CROSSING_TEST(rounds_and_plain_writes_share_the_limit)
+{
+    limit_keys(100);
+    race(80, true);
+    assert_int_equal(usage().keys, 100);
+}
+
+CROSSING_TEST(rounds_alone_get_exactly_the_limit)
+{
+    limit_keys(40);
+    for (unsigned i = 0; i < 22; i++)
+        assert_string_equal(
+            done(X, multi("mset {%s}%u 1 {%s}%u 1", Y, i, Z, i))->text,
+            i < 20 ? "[+OK]" : "!QUOTA");
+}
+
+CROSSING_TEST(a_rename_takes_its_room_along)
+{
+    limit((struct keyspace_change){.set = KEYSPACE_SET_BYTES,
+                                   .bytes_max = 1000});
+    assert_int_equal(set_bytes(Y, 899), STATUS_OK);
+    trial_run(&sim, 3000);
+    assert_string_equal(done(X, multi("rename %s %s", Y, Z))->text, "[+OK]");
+    assert_int_equal(set_bytes(Y, 899), STATUS_QUOTA);
+    assert_int_equal(set_bytes(Y, 99), STATUS_OK);
+    assert_string_equal(done(X, multi("rename %s %s", Z, X))->text, "[+OK]");
+    assert_int_equal(usage().bytes, 1000);
+}
+
+/* Runs a MULTI of FLUSHDB and `line`. */
+static const char *after_flush(const char *line)
+{
+    struct operation o = flushdb_operation(FLUSHDB_THIS);
+    struct buf steps = {0};
+
+    operation_encode(&o, &steps);
+    o = typed_call(line, &room);
+    operation_encode(&o, &steps);
+    buf_clear(&room);
+    eval_encode_multi(&(struct exec){.n_calls = 2, .calls = buf_slice(&steps)},
+                      &room);
+    buf_release(&steps);
+    o = eval_of_multi(slice_str(""), buf_slice(&room));
+    o.flags = OPERATION_ANY_GROUP;
+    return done(X, o)->text;
+}
+
+CROSSING_TEST(a_transaction_may_replace_all_keys)
+{
+    char line[32];
+
+    limit_keys(2);
+    fill(Y, 2);
+    assert_string_equal(
+        done(X, multi("del {%s}0 {%s}1; mset {%s}0 1 {%s}1 1", Y, Y, Z, Z))
+            ->text,
+        "[2 +OK]");
+    assert_int_equal(set(Y), STATUS_QUOTA);
+    trial_run(&sim, 3000);
+    snprintf(line, sizeof line, "mset %s 1 %s 1", X, Y);
+    assert_string_equal(after_flush(line), "[+OK +OK]");
+    assert_int_equal(set(Z), STATUS_QUOTA);
+}
+
+/* Breaks if a share that is below the usage can only rise above it. */
+CROSSING_TEST(a_full_group_may_replace_a_key)
+{
+    struct operation o = on_key(OP_DELETE, key_in(Y, 0));
+    struct buf list = {0};
+
+    limit_keys(100);
+    fill(Y, 2);
+    limit_keys(2);
+    transaction_begin(&list, 0, 2, 0);
+    operation_encode(&o, &list);
+    o = on_key(OP_SET, Y);
+    operation_encode(&o, &list);
+    o.op = OP_TRANSACT;
+    o.value = buf_slice(&list);
+    assert_int_equal(outcome(Y, o), STATUS_OK);
+    buf_release(&list);
+}
+
+CROSSING_TEST(a_lowered_limit_is_not_filled_again)
+{
+    limit_keys(100);
+    fill(X, 3);
+    fill(Y, 3);
+    limit_keys(4);
+    delete(key_in(Y, 0));
+    assert_int_equal(set(key_in(Y, 0)), STATUS_QUOTA);
+}
+
+/* Breaks if shares and the reserve are not raised ahead of need. */
+CROSSING_TEST(writes_far_from_the_limit_never_wait_for_a_recount)
+{
+    const struct recount *c;
+
+    limit_keys(600);
+    for (unsigned i = 0; i < 100; i++) {
+        assert_int_equal(done(Y, on_key(OP_SET, key_in(Y, i)))->r.status,
+                         STATUS_OK);
+        assert_string_equal(
+            done(X, multi("mset {%s}%u 1 {%s}%u 1", X, i, Z, i))->text,
+            "[+OK]");
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        c = tenancy_recount(sim.c.nodes[i].loops[0].shard, 0);
+        assert_int_equal(c->tight_until.ms, 0);
+    }
 }
 
 /* Clients have the reply to a transaction before its groups have applied it. */
@@ -229,6 +388,25 @@ TEST_WITH(nothing_is_refused_for_good_while_a_group_is_silent,
     trial_run(&sim, 2000);
     assert_int_equal(set(key_in(Y, 2)), STATUS_OK);
     assert_int_equal(set(key_in(Y, 3)), STATUS_QUOTA);
+}
+
+TEST_WITH(both_sides_of_a_partition_fill_only_their_shares,
+          start_without_followers, crossing_end)
+{
+    struct sim_node *away = leader_of(Z);
+
+    limit_keys(60);
+    trial_isolate(&sim, away, true);
+    trial_run(&sim, 4000);
+    fill(Y, 3);
+    fill(Z, 3);
+    for (unsigned i = 3; i < 40; i++) {
+        assert_int_not_equal(set(key_in(Y, i)), STATUS_QUOTA);
+        assert_int_not_equal(set(key_in(Z, i)), STATUS_QUOTA);
+    }
+    trial_isolate(&sim, away, false);
+    trial_run(&sim, 2000);
+    assert_in_range(usage().keys, 6, 60);
 }
 
 CROSSING_TEST(a_cache_with_nothing_to_evict_finds_room_too)

@@ -1,7 +1,7 @@
 /* test_flusher.c - a flush in its participants: by range, or page by page. */
 #include "tests/unit/node/core/txn/crossing.h"
 
-#include "node/core/jobs/tenancy.h"
+#include "node/core/jobs/jobs.h"
 #include "node/core/watch/watches.h"
 #include "proto/call/eval.h"
 #include "proto/op/flushdb.h"
@@ -201,7 +201,7 @@ static void add_stream(void)
 /* Breaks if a group reports its usage before it has applied the flush. */
 CROSSING_TEST(other_groups_can_use_the_freed_quota_at_once)
 {
-    uint64_t keys = UINT64_MAX, bytes = UINT64_MAX;
+    const struct shard *s = leader_of(Z)->loops[0].shard;
 
     limit_keys(0);
     fill(Y, KEYS / 4);
@@ -210,9 +210,7 @@ CROSSING_TEST(other_groups_can_use_the_freed_quota_at_once)
     assert_string_equal(text_of(flush()), "[+OK 1]");
     assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "1");
     trial_run(&sim, 20); /* for the report to arrive */
-    tenancy_whole_room(leader_of(Z)->loops[0].shard, replica_of(Z), 0, &keys,
-                       &bytes);
-    assert_in_range(keys, LIMIT - 1, LIMIT);
+    assert_in_range(quotas_find(&s->jobs->tenancy.quotas, 0)->keys, 0, 1);
 }
 
 /* Breaks if flushed keys still count as usage, or stay in the index. */

@@ -288,7 +288,7 @@ FIXTURE_TEST(reports_cover_the_slots_of_a_finished_move)
         uint32_t n;
         bool asks;
         memcpy(r->machine.move.slots, r->machine.slots, MOVE_SLOT_BYTES);
-        tenancy_encode_use(s, r, (uint32_t)asking.reply.argument, &report);
+        tenancy_holding(s, r, (uint32_t)asking.reply.argument, &report);
         assert_true(quota_use_decode(buf_slice(&report), &asks, &n, &lines));
         quota_use_read(&lines, &u);
         slots += u.slots;
