@@ -120,6 +120,8 @@
     X(TOLD_BEFORE, "a leader believes what it told when it led before")        \
     X(REFUSED_BY_REPORTS, "a limit refuses a write without a recount")         \
     X(RECOUNTS_OVERLAP, "two recounts give away the same room")                \
+    X(FLUSH_KEEPS_SHARE, "a flush of one page leaves the group its room")      \
+    X(ANY_ROOM_DROPPED, "too many keys take back the room for bytes")          \
     X(COMMIT_LEAVES_SHARE, "a group keeps the room of what a round took")      \
     X(ROUND_IS_FREE, "a round does not use up the reserve")                    \
     X(RECOUNT_IS_DEMAND, "a recount weighs as a client's transaction")         \

@@ -15,7 +15,7 @@ enum {
     TIMEOUT_MS = 1000,
     AFTER_FAILURE_MS = 20,
     POLL_MS = 1,
-    KEEP_MS = 100, /* for a postponed transaction to come back */
+    KEEP_MS = 500, /* for a postponed transaction's next round to end */
 };
 enum { TIGHTENS = 1, OF_RESERVE = 2 }; /* a request's flags */
 
@@ -445,19 +445,22 @@ static void review(struct shard *s, const struct map_keyspace *k,
                    const struct recount *c, struct effects *fx)
 {
     const struct amount over = amount_less(held_of(c), limit_of(k));
-    const bool drops = !takes_writes(s) || (k->keys_max && over.keys) ||
-                       (k->bytes_max && over.bytes);
+    const bool drops_keys = k->keys_max && (over.keys || !takes_writes(s));
+    const bool drops_bytes = k->bytes_max && (over.bytes || !takes_writes(s));
 
     for (unsigned i = 0; i < s->n_replicas; i++) {
         struct replica *r = s->replicas[i];
+        struct amount room;
         if (!leads(r))
             continue;
+        room = amount_plus(unused_of(r, k->id), reserve_of(r, k->id));
+        if (PLANTED(ANY_ROOM_DROPPED))
+            room.keys += room.bytes;
         look_ahead(s, r, k, unused_of(r, k->id));
         if (slots_own(r->slots, round_slot(k->id)))
             look_ahead(s, r, k, reserve_of(r, k->id));
-        if (drops && !c->unapplied &&
-            !amount_is_zero(
-                amount_plus(unused_of(r, k->id), reserve_of(r, k->id))))
+        if (!c->unapplied &&
+            ((drops_keys && room.keys) || (drops_bytes && room.bytes)))
             tenancy_reserve(s, r, k, (struct amount){0}, limit_of(k), true, fx);
     }
 }

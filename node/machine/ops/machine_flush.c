@@ -2,6 +2,7 @@
 #include "node/machine/ops/machine_flush.h"
 
 #include "node/machine/machine_state.h"
+#include "proto/base/planted.h"
 #include "proto/op/flushdb.h"
 #include "proto/slot.h"
 
@@ -52,6 +53,17 @@ static void forget_rows(struct doing *d)
     }
 }
 
+/* The flush's transaction may go on to fill the whole keyspace. */
+static void drop_share(struct doing *d)
+{
+    struct group_keyspace *g = keyspaces_counted(&d->m->keyspaces, d->keyspace);
+
+    if (!g || !(g->flags & KEYSPACE_RESERVED))
+        return;
+    keyspaces_shift(g, -INT64_MAX, -INT64_MAX);
+    keyspaces_changed(&d->m->keyspaces, g);
+}
+
 /* Fences stay. The leader removes the rows of deadlines and of dead trees
  * later. Calls do not see the deletion, but none follows in this step. */
 void machine_flush_range(struct doing *d, uint64_t version)
@@ -71,8 +83,7 @@ void machine_flush_range(struct doing *d, uint64_t version)
     if (g && g->evict)
         machine_drop_index(d, g->id);
     if (g) {
-        /* The flush's transaction may go on to fill the whole keyspace. */
-        keyspaces_shift(g, -INT64_MAX, -INT64_MAX);
+        drop_share(d);
         keyspaces_count(&d->m->keyspaces, g, (int64_t)(0 - g->keys),
                         (int64_t)(0 - g->bytes));
         g->counting = false;
@@ -88,8 +99,13 @@ bool machine_flush(struct doing *d, const struct lock *k,
 {
     const enum flushdb_kind kind = flushdb_kind_in(c->operations);
 
-    if (!kind || kind == FLUSHDB_LAST_PAGE || d->m->gate.mode == GATE_STANDBY)
+    if (!kind || d->m->gate.mode == GATE_STANDBY)
         return true;
+    if (kind == FLUSHDB_LAST_PAGE) {
+        if (!PLANTED(FLUSH_KEEPS_SHARE))
+            drop_share(d);
+        return true;
+    }
     if (kind != FLUSHDB_RANGE || d->s->entry.position || d->s->entry.left ||
         !machine_may_flush_range(d->m, k))
         return false;

@@ -214,6 +214,34 @@ CROSSING_TEST(a_transaction_may_replace_all_keys)
     assert_int_equal(set(Z), STATUS_QUOTA);
 }
 
+/* Breaks if a group with few keys keeps its room through a flush. */
+CROSSING_TEST(a_flush_that_refills_leaves_no_room)
+{
+    char line[200] = "mset";
+
+    limit_keys(12);
+    for (unsigned i = 0; i < 12; i++)
+        snprintf(line + strlen(line), sizeof line - strlen(line), " %s 1",
+                 key_in(X, i));
+    assert_string_equal(after_flush(line), "[+OK +OK]");
+    assert_int_equal(set(Y), STATUS_QUOTA);
+    assert_int_equal(set(Z), STATUS_QUOTA);
+}
+
+/* Breaks if too many keys take back the room for bytes, again and again. */
+CROSSING_TEST(an_idle_keyspace_beyond_one_limit_logs_nothing)
+{
+    uint64_t applied;
+
+    limit((struct keyspace_change){.set = KEYSPACE_SET_BYTES,
+                                   .bytes_max = 100000});
+    fill(Y, 6);
+    limit_keys(4);
+    applied = replica_of(Y)->applied;
+    trial_run(&sim, 5000);
+    assert_int_equal(replica_of(Y)->applied, applied);
+}
+
 /* Breaks if a share that is below the usage can only rise above it. */
 CROSSING_TEST(a_full_group_may_replace_a_key)
 {

@@ -196,7 +196,7 @@ FIXTURE_TEST(a_first_limit_is_shared_by_the_groups)
     change(KEYSPACE_ALTER, 0, 25);
     for (unsigned i = 20; i < 40; i++)
         taken += ask(OP_SET, "k", i, 0) == STATUS_OK;
-    assert_in_range(taken, 5, 7);
+    assert_int_equal(taken, 5);
 }
 
 /* Fills a cache of 150 keys twice, while 10 sessions are being read. */
@@ -223,12 +223,19 @@ static uint64_t entries(void)
 
 FIXTURE_TEST(keys_that_are_read_stay_without_a_write)
 {
-    uint64_t before;
+    uint64_t before, keys = 0;
 
     serve_sessions(0);
     before = entries();
-    assert_in_range(left("page", 0, 300), 137, 140);
+    assert_int_equal(left("session", 0, 10), 10);
     assert_int_equal(entries(), before);
+    /* Reading the pages to count them would make them used keys too. */
+    for (uint32_t group = 1; group <= 3; group++)
+        keys += keyspaces_find(
+            &trial_replica(trial_elect(&t, group), group)->machine.keyspaces,
+            map_keyspace_named(t.c.nodes[0].loops[0].shard->map,
+                               slice_str("c"))->id)->keys;
+    assert_in_range(keys, 147, 150);
     change(KEYSPACE_ALTER, 0, 100);
     assert_int_equal(left("session", 0, 10), 10);
     change(KEYSPACE_ALTER, OLDEST, 50);
