@@ -13,7 +13,7 @@
  * together, so there is no deadlock. Those of the quick lane keep their order.
  *
  * A source that began after its part never shows it. The owner must detect
- * that, and call txn_source_pass(), or report the END of that round.
+ * that, and call txn_source_pass().
  *
  * Zeroed, a merge is empty. Pure. */
 #ifndef PROTO_MERGE_TXN_MERGE_H

@@ -51,7 +51,8 @@
  *               key
  *
  * From level 11, a row of the kind KEY_EVENTS_STEP has a STEP (watch.h) in
- * place of its key, and a version. AWAIT_FROM_NOW gets each lane's last end.
+ * place of its key, and a version; or a bound (front/redis/feed/event_order.h).
+ * AWAIT_FROM_NOW gets each lane's last end.
  *
  * If the wait's `type` is AWAIT_EVERY_CHANGE, each change has
  * one row, even if it has no key event. Such a row has 1 in place of the 0, and
