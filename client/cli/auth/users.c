@@ -190,8 +190,11 @@ static int try_once(struct cli *cli, struct users_change *c, unsigned turn,
         a->status = STATUS_OK;
         a->version = u.access.epoch;
     } else if (!code && !(code = prepare(cli, &u, c, &value))) {
+        /* Once the first user exists, a retry would need its login. */
+        const bool is_first = c->kind == ACCESS_USER_PUT && !u.access.n_users;
+
         meta_request_ask(&u.survey, turn, OP_ACCESS, buf_slice(&value),
-                         try_ms(cli), a);
+                         is_first ? cli->timeout : try_ms(cli), a);
         if (status_retry(a->status) == RETRY_UNSAFE ||
             a->status == STATUS_TIMEOUT || a->status == STATUS_CONNECTION) {
             buf_clear(lost);

@@ -7,8 +7,9 @@ import subprocess
 import time
 
 import cluster
-from cluster import Cluster, Node, authority_of, expect, wait_until
+from cluster import Cluster, Node, Skipped, authority_of, expect, wait_until
 from harness import test
+from monitoring.test_alarms import slow_syncs
 from namespaces import NetCluster
 from resp import Error, Resp
 
@@ -381,3 +382,18 @@ def expired_tokens_make_room():
             done(c, "token", "create", "web", label, "--ttl", "1s")
         wait_until(lambda: c.cli("token", "create", "web", "d").code == 0, 30,
                    "a fifth secret")
+
+
+@test(full=True, plain="it adds the first user")
+def the_first_user_is_added_on_a_slow_disk():
+    """Breaks if the command gives up its attempt: it has no login for more."""
+    with Cluster(1, 1) as c, slow_syncs(c.nodes[1], 2500) as strace:
+        def is_slow():
+            if strace.poll() is not None:
+                raise Skipped("strace cannot attach")
+            began = time.monotonic()
+            c.cli("--timeout", "30000", "set", "k", "v")
+            return time.monotonic() - began > 2
+        wait_until(is_slow, 60, "slow syncs")
+        done(c, "--timeout", "30000", "user", "add", "root", "--role=admin",
+             "--new-password-file", "-", stdin=b"sesame\n")
