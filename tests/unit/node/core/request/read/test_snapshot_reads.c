@@ -337,7 +337,7 @@ TEST(a_pause_that_begins_without_saved_time_can_await_a_transaction)
 
     start();
     step(ref, SNAPSHOT_HOLD);
-    trial_run(&t, 2 * BACKUP_HOLD_MS);
+    trial_run(&t, UINT64_C(2) * BACKUP_HOLD_MS);
     assert_int_equal(step(ref, SNAPSHOT_HOLD)->status, STATUS_NOT_MET);
     trial_run(&t, asking.reply.expire_at);
     for (unsigned i = 0; i < 4; i++) {
