@@ -16,7 +16,12 @@
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/stats/slowlog.h"
 
-enum { KEYLESS_ARGS_MAX = 64 };
+enum {
+    KEYLESS_ARGS_MAX = 64,
+    /* A batch is one command, of which a change stream may keep only
+     * ASSEMBLY_ENTRY_BYTES: an old and a new MiB for so many keys. */
+    STREAMED_KEYS_MAX = 16,
+};
 
 enum role {
     ROLE_END,     /* the batch ends before this command */
@@ -234,6 +239,31 @@ static void add_unit(struct unit *u, enum role role, struct rule *rule,
     rule_add(rule, &u->step);
 }
 
+/* Returns what the change stream of the client's keyspace keeps. */
+static enum change_content stream_content(const struct redis_client *c)
+{
+    const struct shard *s = c->door->l->shard;
+    const struct map_keyspace *k =
+        s ? map_keyspace_find(shard_map(s), (uint32_t)redis_keyspace_id(c))
+          : NULL;
+
+    return k && k->stream_ms ? k->stream_content : 0;
+}
+
+/* Returns true if a stream with `content` may get a document or a long previous
+ * value from the command. */
+static bool is_streamed(const struct redis_command *what,
+                        enum change_content content)
+{
+    if (!content || what->flags & REDIS_SCRIPT)
+        return content;
+    return what->flags & REDIS_WRITE &&
+           (what->call->family == FAMILY_JSON ||
+            what->call->family == FAMILY_KEY ||
+            (what->call->family == FAMILY_STRING &&
+             content & CONTENT_PREVIOUS));
+}
+
 struct batch_survey batch_look_ahead(struct redis_client *c)
 {
     const struct redis_pipeline *p = &c->pipeline;
@@ -242,6 +272,8 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
     struct batch_survey out = {.lock_free = true};
     struct rule rule = {.ordered = p->ordered};
     struct unit u = {.scan = &s};
+    const enum change_content content = stream_content(c);
+    unsigned streamed = 0;
     enum role role;
 
     s.input.size = MIN_OF(s.input.size, (size_t)BATCH_BYTES);
@@ -252,8 +284,14 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
         s.input.size = (size_t)MIN_OF(spare.bytes, (uint64_t)s.input.size);
     }
     while (left && (role = scan_next(&s)) != ROLE_END) {
+        const unsigned keys = u.keys;
+
         if (role == ROLE_DATA)
             add_data(&u);
+        if (role == ROLE_DATA && is_streamed(s.what, content))
+            streamed += MAX_OF(u.keys - keys, 1u);
+        if (streamed > STREAMED_KEYS_MAX)
+            break;
         u.publishes |= role == ROLE_MESSAGE;
         if (s.in_multi) {
             u.step.alone |= role == ROLE_MESSAGE || role == ROLE_KEYLESS;
