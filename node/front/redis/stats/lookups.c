@@ -151,7 +151,9 @@ count_result(const struct redis_cmd *cmd, const struct operation *o,
 
     if (o->op == OP_LOOK && ok && r->expire_at)
         count(d, hits + lookups_misses(r->expire_at), hits);
-    else if (o->op == OP_LOOK && ok)
+    else if (ok && (o->op == OP_LOOK || (cmd->batching == CMD_REPLAYED &&
+                                         o->op == OP_CALL &&
+                                         is_lookup(o, call_kind_of(o)))))
         count_call(d, o, r->value);
     else if (ok && (o->op == OP_EXEC ||
                     (o->op == OP_EVAL && (uint8_t)o->argument == EVAL_MULTI)))
@@ -176,7 +178,8 @@ void redis_stats_result(struct redis_cmd *cmd, const struct operation *o,
         cmd->timing.looked_up || !cmd->timing.stats)
         return;
     cmd->timing.looked_up = true;
-    if (r->status == STATUS_OK && cmd->what->start == redis_get)
+    if (r->status == STATUS_OK && o->op == OP_GET &&
+        cmd->what->start == redis_get)
         cmd->client->door->stats.counters[REDIS_COUNT_HITS]++;
     else
         count_result(cmd, o, r);
