@@ -96,7 +96,7 @@ def long_replies_of_scripts_keep_their_order_and_their_limits():
             stalled.send(*script(60))
             expect(stalled.file.readline() == b"*61\r\n", "it has begun")
             said = r.ask(*script(18))
-            refused = isinstance(said, Error) and said.startswith("TRYAGAIN")
+            refused = isinstance(said, Error) and said.startswith("LOADING")
             # On a slow machine, the stalled reply may have expired first.
             if not refused:
                 expect(said == reply(6, 18), f"{str(said):.99}")
