@@ -175,7 +175,8 @@ struct coat_options {
     enum coat_consistency consistency;
 
     unsigned timeout;         /* from submission, with all retries; 5000 */
-    unsigned attempt_timeout; /* of silence, then another node is asked; 1000 */
+    unsigned attempt_timeout; /* without a reply or a report of progress, then
+                                 the request is sent again; 1000 */
     unsigned connect_timeout; /* to look a host up, then to connect to any of
                                  its addresses; 2000, or half of `timeout` */
     unsigned attempts_max;    /* most attempts of one request; 64 */

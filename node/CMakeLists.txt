@@ -82,7 +82,7 @@ add_library(coat_front STATIC
   front/native/admin.c front/native/auth.c front/native/backpressure.c
   front/native/join.c front/native/native.c front/native/reserved_connections.c
   front/native/relay.c front/native/relay_target.c front/native/replies.c
-  front/native/status.c front/native/traffic.c
+  front/native/status.c front/native/traffic.c front/native/resends.c
   front/native/translate.c front/native/watch.c
   front/redis/commands/abandoned.c
   front/redis/across.c front/redis/commands/admission.c

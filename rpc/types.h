@@ -36,6 +36,7 @@ enum frame_kind {
     X(WATCH_PART, 0x000b, PART) /* proto/op/watch.h */                         \
     X(WATCH_CANCEL, 0x000c, ONEWAY) /* empty; the watch with this id ends */   \
     X(REPORT, 0x000d, ONEWAY) /* proto/codec/report.h */                       \
+    X(PROGRESS, 0x000e, ONEWAY) /* from a node: proto/codec/report.h */        \
     X(MAP, 0x0010, REQUEST) /* MapRequest */                                   \
     X(MAP_REPLY, 0x0011, REPLY) /* MapReply */                                 \
     X(STATUS, 0x0012, REQUEST) /* StatusRequest */                             \

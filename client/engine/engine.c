@@ -101,8 +101,7 @@ void engine_ignore_replies(struct coat_client *c, struct request *r)
         assert(!"no room for a call where one was taken");
 }
 
-/* The index of the group in the map to which it goes. */
-static unsigned group_of(const struct coat_client *c, const struct request *r)
+unsigned engine_group_of(const struct coat_client *c, const struct request *r)
 {
     const struct map_group *g =
         r->group ? map_group_find(c->routes.map, r->group) : NULL;
@@ -119,7 +118,7 @@ void engine_resend(struct coat_client *c, struct request *r)
     if (request_is_write(r))
         order_doubt(&c->order, &r->order);
     if (r->consistency == CONSISTENCY_STALE && !r->link->peer->liveness.silent)
-        nearest_avoid(c, r->link->peer, group_of(c, r), MS(AVOID_STUCK));
+        nearest_avoid(c, r->link->peer, engine_group_of(c, r), MS(AVOID_STUCK));
     engine_ready(c, r);
 }
 
@@ -140,7 +139,7 @@ void engine_delay(struct coat_client *c, struct request *r)
 
 uint32_t engine_leader_of(const struct coat_client *c, const struct request *r)
 {
-    unsigned leader = c->routes.leader[group_of(c, r)];
+    unsigned leader = c->routes.leader[engine_group_of(c, r)];
 
     return leader ? c->routes.map->nodes[leader - 1].id : 0;
 }
@@ -189,7 +188,7 @@ struct peer *engine_choose_peer(struct coat_client *c, const struct request *r)
     /* Stale reads spread over the replicas; so do tries without a leader. */
     unsigned turn = leader_first ? r->attempts : (unsigned)c->rng.state >> 7;
     bool doubts = leader_first && doubts_leader(r);
-    unsigned group = group_of(c, r);
+    unsigned group = engine_group_of(c, r);
     unsigned n = routes_of_group(&c->routes, group, leader_first && !doubts,
                                  (doubts ? 0 : turn) + r->pauses, nodes);
 
@@ -334,7 +333,7 @@ void engine_dispatch(struct coat_client *c, struct request *r)
     if (primary_holds(c, r))
         return;
     across_plan(c, r);
-    group = group_of(c, r);
+    group = engine_group_of(c, r);
     if (c->routes.leader[group])
         r->leader = engine_leader_of(c, r);
     else
@@ -570,12 +569,13 @@ static bool seeks_fresher(struct coat_client *c, struct request *r,
     if (r->consistency != CONSISTENCY_STALE ||
         !(o->hint.behind || retry_verdict(o->status, true) == VERDICT_ROUTE))
         return false;
-    nearest_avoid(c, r->link->peer, group_of(c, r), MS(AVOID_BEHIND));
+    nearest_avoid(c, r->link->peer, engine_group_of(c, r), MS(AVOID_BEHIND));
     if (!o->hint.behind ||
         r->attempts >= MIN_OF(c->settings.attempts_max, REPLICA_COUNT_MAX))
         return false;
     next = engine_choose_peer(c, r);
-    if (nearest_avoids(c, next, group_of(c, r)) || peer_is_suspect(c, next))
+    if (nearest_avoids(c, next, engine_group_of(c, r)) ||
+        peer_is_suspect(c, next))
         return false;
     engine_ready(c, r);
     return true;
@@ -704,11 +704,12 @@ void engine_lost(struct coat_client *c, struct request *r, struct slice why)
 
 /* ---- time ---- */
 
-/* `r` was sent to a node that says nothing: a stopped one, or none of ours. */
-static void note_silence(struct coat_client *c, const struct request *r)
+/* `r` has no reply: its node is `busy`, or stopped, or none of ours. */
+static void note_silence(struct coat_client *c, const struct request *r,
+                         bool busy)
 {
-    snprintf(c->trouble, sizeof c->trouble, "%.200s does not answer",
-             r->link->peer->text);
+    snprintf(c->trouble, sizeof c->trouble, "%.200s %s", r->link->peer->text,
+             busy ? "is too busy to answer in time" : "does not answer");
 }
 
 /* What a request that has run out of time ends with. */
@@ -717,14 +718,16 @@ static void on_deadline(void *context, uint64_t id UNUSED, void *user)
     struct coat_client *c = context;
     struct request *r = user, *map = c->map_fetch.pending;
     struct outcome o = {.status = STATUS_TIMEOUT};
+    const bool busy = r->place == REQUEST_SENT && failover_is_in_line(c, r);
 
     if (r->place == REQUEST_SENT)
-        note_silence(c, r);
+        note_silence(c, r, busy);
     else if (!c->trouble[0] && map && map->place == REQUEST_SENT)
-        note_silence(c, map);
+        note_silence(c, map, false);
     o.detail = slice_str(c->trouble);
     if (r->place == REQUEST_SENT) {
-        peer_suspect(c, r->link->peer, 1000);
+        if (!busy)
+            peer_suspect(c, r->link->peer, SUSPECT_SILENT);
         if (r->op == REQUEST_MAP) {
             map_fetch_failed(c, &o);
             return;

@@ -308,6 +308,8 @@ void engine_dispatch(struct coat_client *c, struct request *r);
  * map. */
 struct peer *engine_choose_peer(struct coat_client *c, const struct request *r);
 uint32_t engine_leader_of(const struct coat_client *c, const struct request *r);
+/* The index in the map of the group to which `r` goes. */
+unsigned engine_group_of(const struct coat_client *c, const struct request *r);
 /* Gives `r` a new ID, which replies to its earlier attempts do not have. */
 void engine_ignore_replies(struct coat_client *c, struct request *r);
 /* Sets when `r` ends, after a change in request_is_awaited(). */

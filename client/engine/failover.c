@@ -3,6 +3,7 @@
 
 #include "client/engine/engine.h"
 #include "client/engine/retry.h"
+#include "proto/codec/report.h"
 
 enum {
     SCAN_TICKS = 5,
@@ -214,6 +215,47 @@ bool failover_wakes(struct coat_client *c, struct request *r)
     }
     r->pauses = 0;
     return true;
+}
+
+/* ---- backlogs ---- */
+
+void failover_on_progress(struct link *l, struct slice payload)
+{
+    const struct coat_client *c = l->client;
+    const struct cluster_map *map = c->routes.map;
+    bool busy[2][GROUP_COUNT_MAX + 1] = {0}; /* for stale reads or not */
+    struct reader in = reader_of(payload);
+
+    if (!map)
+        return;
+    while (reader_left(&in) >= sizeof(uint32_t)) {
+        const uint32_t id = reader_u32(&in);
+        const struct map_group *g = map_group_find(map, id & ~PROGRESS_STALE);
+        if (g)
+            busy[id >= PROGRESS_STALE][g - map->groups] = true;
+    }
+    for (struct request *r = l->sent.first; r; r = r->next)
+        if (r->op != REQUEST_MAP &&
+            busy[r->consistency == CONSISTENCY_STALE][engine_group_of(c, r)])
+            r->progress_at = engine_now(c);
+}
+
+/* A node that forwards a request cannot know that it has arrived, so the leader
+ * itself is asked if it can be reached. */
+bool failover_is_in_line(struct coat_client *c, const struct request *r)
+{
+    const struct peer *best;
+
+    if (!c->routes.map || r->progress_at.ms <= r->since.ms ||
+        instant_since(engine_now(c), r->progress_at).ms >=
+            c->settings.attempt_timeout.ms)
+        return false;
+    if (r->consistency == CONSISTENCY_STALE)
+        return true;
+    best = engine_choose_peer(c, r);
+    return !has_new_leader(c, r) &&
+           (best == r->link->peer || !best->node ||
+            best->node != engine_leader_of(c, r));
 }
 
 /* ---- finding the leader ---- */

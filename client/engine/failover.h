@@ -7,15 +7,18 @@
  *
  * Before attempt_timeout, a request is sent again only if its route changes.
  * A slow leader answers the probe and remains the leader, so it gets no copies.
+ * Nor does it later, while it reports that the request's group makes progress.
+ * Such reports delay no change of route.
  *
  * Silence is measured in ticks, which stop while the application does not run
  * the loop. The thresholds grow with the round-trip time. */
 #ifndef CLIENT_ENGINE_FAILOVER_H
 #define CLIENT_ENGINE_FAILOVER_H
 
-#include <stdint.h>
+#include "proto/base/bytes.h"
 
 struct coat_client;
+struct link;
 struct peer;
 struct request;
 
@@ -57,6 +60,11 @@ void failover_watch(struct coat_client *c, unsigned interval_ms);
 /* Returns true if the delayed request should be sent now, because its group has
  * a new leader. */
 bool failover_wakes(struct coat_client *c, struct request *r);
+
+/* Handles a PROGRESS frame (proto/codec/report.h). */
+void failover_on_progress(struct link *l, struct slice payload);
+/* Returns true if a copy of the sent request `r` would only join a backlog. */
+bool failover_is_in_line(struct coat_client *c, const struct request *r);
 
 /* Sends a probe to a connected peer, unless one is already pending. */
 void failover_probe(struct coat_client *c, struct peer *p);

@@ -284,7 +284,8 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
 
     l->heard = true;
     /* A node that answers probes may still serve no requests. */
-    if (header->id != IDENTIFY_ID || first || l->peer->liveness.silent)
+    if ((header->id != IDENTIFY_ID && header->type != MESSAGE_PROGRESS) ||
+        first || l->peer->liveness.silent)
         l->peer->suspect_until = (instant){0};
     note_alive(l, header);
     l->peer->failed = 0;
@@ -292,6 +293,10 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
         return;
     if (header->type == MESSAGE_MAP_REPLY) {
         map_fetch_reply(c, l, header->id, payload);
+        return;
+    }
+    if (header->type == MESSAGE_PROGRESS) {
+        failover_on_progress(l, payload);
         return;
     }
     if (header->kind == FRAME_PART) {
@@ -694,7 +699,8 @@ static void link_check(struct link *l, instant too_old)
     }
     for (; r && r->since.ms < too_old.ms; r = next) {
         next = r->next;
-        if (!link_waited(r, too_old).ms || !engine_may_resend(c, r))
+        if (!link_waited(r, too_old).ms || !engine_may_resend(c, r) ||
+            failover_is_in_line(c, r))
             continue; /* its deadline ends it */
         peer_suspect(c, l->peer, SUSPECT_SILENT);
         fallback_note(l, STATUS_TIMEOUT);

@@ -69,6 +69,7 @@ struct request {
     instant since;   /* in this place; of QUEUED and SENT */
     instant moved_at; /* of SENT: its silence counts from here; link.c */
     uint64_t ends_at; /* ... its last byte's place in what its link sends */
+    instant progress_at; /* ... when its node last reported progress for it */
     instant wake_at; /* of DELAYED */
     uint64_t id;     /* in the table of calls */
     struct link *link; /* of QUEUED and SENT */

@@ -88,6 +88,7 @@ struct request {
     bool internal_keyspace;     /* the shell's own read in
                                    EVAL_STORE_KEYSPACE, which has no name */
     bool stationary;            /* its client uses this node, whichever leads */
+    bool expires;               /* its client gives up at `deadline` */
 };
 
 static inline enum read_mode read_mode_of(const struct operation *o)

@@ -28,6 +28,7 @@ struct leader_hint {
     uint64_t term;
     instant changed; /* when either of those last changed */
     instant progress; /* when it was last busy but advancing: txn/progress.h */
+    instant reading;  /* the same for reads of this node's replica */
     uint64_t knows; /* it has all changes of keyspaces up to this epoch */
     struct group_wait wait;
 };

@@ -27,8 +27,12 @@ enum report_event {
     REPORT_DRAINED = 5,
 };
 
-/* The client accepts frames of LARGE_FRAME_PAYLOAD_MAX. */
-enum { REPORT_TAKES_LARGE = 1 };
+/* The client accepts frames of LARGE_FRAME_PAYLOAD_MAX; PROGRESS frames. */
+enum { REPORT_TAKES_LARGE = 1, REPORT_TAKES_PROGRESS = 2 };
+
+/* PROGRESS lists the u32 IDs of the groups that are working off a backlog. With
+ * this bit, an entry is about stale reads at the node that sends it. */
+#define PROGRESS_STALE (UINT32_C(1) << 31)
 
 struct client_report {
     uint8_t event, op, status;

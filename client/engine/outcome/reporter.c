@@ -43,7 +43,8 @@ static void send_unsent(const struct link *l)
 
 void reporter_sending(struct link *l, struct request *r, instant now)
 {
-    struct client_report m = {.event = REPORT_ERRORS, .op = REPORT_TAKES_LARGE};
+    struct client_report m = {.event = REPORT_ERRORS,
+                              .op = REPORT_TAKES_LARGE | REPORT_TAKES_PROGRESS};
 
     if (!is_reportable(l->client, r))
         return;

@@ -42,7 +42,7 @@ void forward_encode(struct buf *out, const struct forward *f)
     size_t begun = item_begin(out, ITEM_FORWARD);
 
     buf_u64(out, f->id);
-    buf_u32(out, f->remaining_ms);
+    buf_u32(out, f->remaining_ms | (uint32_t)f->expires << 31);
     buf_u32(out, f->seen);
     buf_u32(out, f->keyspace);
     buf_u32(out, f->session.chained    ? FORWARD_CHAINED_BYTES
@@ -75,6 +75,8 @@ bool forward_decode(struct slice body, struct forward *out)
 
     out->id = reader_u64(&r);
     out->remaining_ms = reader_u32(&r);
+    out->expires = out->remaining_ms >> 31;
+    out->remaining_ms &= INT32_MAX;
     out->seen = reader_u32(&r);
     out->keyspace = reader_u32(&r);
     session = reader_bytes(&r, reader_u32(&r));

@@ -86,6 +86,7 @@ constexpr size_t READ_ROUND_ROW_BYTES = 20;
 struct forward {
     uint64_t id;
     uint32_t remaining_ms;
+    bool expires; /* the highest bit of `remaining_ms`; see struct request */
     uint32_t seen;
     uint32_t keyspace;
     uint32_t sender; /* 0: it is left out, unless more follows */

@@ -47,6 +47,7 @@ struct read {
     bool meta;           /* only what is known of the value */
     bool absence;        /* OPERATION_ABSENCE */
     bool stale;
+    bool expires;        /* as in struct request */
     bool confirmed;      /* by its forwarder: it needs no round */
     bool may_lease;      /* of OP_BACKUP: see readpath_confirm() */
     bool wide;           /* it has several keys; set only in a lane */

@@ -33,6 +33,7 @@ struct routed {
     /* May be forwarded once more, because the forwarding shard could not have
      * known that the slot had moved. */
     bool goes_on;
+    bool expires; /* as in struct request */
     struct blob *memory; /* holds the operation's bytes; may be NULL */
 };
 

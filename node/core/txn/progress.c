@@ -1,7 +1,9 @@
 /* progress.c - see progress.h. */
 #include "node/core/txn/progress.h"
 
+#include "node/core/request/read/read_queue.h"
 #include "node/core/txn/coordinator_private.h"
+#include "proto/codec/report.h"
 
 enum {
     LONG_ROUND_MS = 500,
@@ -94,6 +96,34 @@ bool progress_in_rounds(const struct shard *s, uint32_t keyspace)
     return is_fresh(s, last_report(s, keyspace));
 }
 
+/* A client has other nodes to turn to, so only the latest reports count. */
+static bool is_current(const struct shard *s, instant at)
+{
+    return at.ms && instant_since(s->now, at).ms / PROGRESS_EVERY_MS < 2;
+}
+
+void progress_list_groups(const struct shard *s, struct buf *out)
+{
+    for (unsigned i = 0; i < TXN_REPORTS_MAX; i++) {
+        const struct progress_report *r = &s->coordinators->reports[i];
+        if (r->keyspace != ALL_KEYSPACES && is_current(s, r->at))
+            buf_u32(out, slot_hints_group(s, round_slot(r->keyspace)));
+    }
+    if (!is_current(s, last_report(s, ALL_KEYSPACES)))
+        return;
+    for (unsigned i = 0; i < s->map->n_groups; i++) {
+        const struct map_group *g = &s->map->groups[i];
+        const int place = shard_place_of(s, g->id);
+        const bool leads = is_current(s, s->hints[place].progress);
+        if (leads)
+            buf_u32(out, g->id);
+        if (map_replica_on(g, s->o.node)
+                ? is_current(s, s->hints[place].reading)
+                : leads)
+            buf_u32(out, g->id | PROGRESS_STALE);
+    }
+}
+
 bool progress_on_report(struct shard *s, struct peer *p, struct slice body)
 {
     struct reader in = reader_of(body);
@@ -104,9 +134,13 @@ bool progress_on_report(struct shard *s, struct peer *p, struct slice body)
     remember(s, keyspace);
     while (reader_left(&in) >= sizeof(uint32_t)) {
         const uint32_t group = reader_u32(&in);
-        const int place = shard_place_of(s, group);
+        const int place = shard_place_of(s, group & ~PROGRESS_STALE);
         if (place == NO_PLACE)
             continue;
+        if (group & PROGRESS_STALE) {
+            s->hints[place].reading = s->now;
+            continue;
+        }
         s->hints[place].progress = s->now;
         if (p && p->node != shard_leader_node(s, group))
             p->former_progress = s->now;
@@ -177,11 +211,14 @@ static bool is_advancing(const struct shard *s, const struct coordinator *c)
            (round->state == TXN_RUNNING || is_recent(s, c->progress));
 }
 
-static void report(struct shard *s, struct slice body)
+/* Other nodes get only the first `shared` bytes. */
+static void report(struct shard *s, struct slice body, size_t shared)
 {
     (void)progress_on_report(s, NULL, body);
     for (unsigned i = 0; i < s->n_peers; i++)
-        peers_tell(&s->peers[i], ITEM_PROGRESS, body);
+        peers_tell(&s->peers[i], ITEM_PROGRESS,
+                   s->peers[i].node == s->o.node ? body
+                                                 : slice_of(body.data, shared));
 }
 
 void progress_report(struct shard *s, struct coordinator *c)
@@ -194,7 +231,7 @@ void progress_report(struct shard *s, struct coordinator *c)
     shard_wake_by(&s->coordinators->next, c->next_report);
     put_u32(body, c->keyspace);
     if (due && is_advancing(s, c))
-        report(s, slice_of(body, sizeof body));
+        report(s, slice_of(body, sizeof body), sizeof body);
 }
 
 /* Returns when the oldest batch in flight began, if it is `committed` or not,
@@ -219,6 +256,7 @@ static bool answers_writes(const struct shard *s, const struct replica *r)
 void progress_report_entry(struct shard *s, instant began)
 {
     struct buf body = {0};
+    size_t shared;
 
     if (instant_since(s->now, began).ms < PROGRESS_EVERY_MS ||
         !instant_reached(s->now, s->next_progress))
@@ -232,7 +270,10 @@ void progress_report_entry(struct shard *s, instant began)
             instant_since(s->now, oldest_batch(r, false)).ms < STUCK_MS)
             buf_u32(&body, r->group);
     }
-    report(s, buf_slice(&body));
+    shared = body.size;
+    for (unsigned i = 0; i < s->n_replicas && read_queue_advances(s); i++)
+        buf_u32(&body, s->replicas[i]->group | PROGRESS_STALE);
+    report(s, buf_slice(&body), shared);
     buf_release(&body);
 }
 

@@ -8,12 +8,14 @@
  *   timeout would leave its outcome unknown.
  * - Other requests are refused at their deadline, and frontends retry them
  *   without counting that time.
+ * - The client library sends no second copy of a request.
  *
  * Reports affect only how long a request waits, so they may be lost.
  *
  * PROGRESS: u32 keyspace, or UINT32_MAX for a backlog. The latter is followed
  * by the u32 IDs of the working groups that the shard leads, or led when it
- * logged writes that still wait. */
+ * logged writes that still wait. While its read queue advances, its node's own
+ * shards also get the IDs of all its replicas, with PROGRESS_STALE. */
 #ifndef NODE_CORE_TXN_PROGRESS_H
 #define NODE_CORE_TXN_PROGRESS_H
 
@@ -44,6 +46,8 @@ bool progress_in_rounds(const struct shard *s, uint32_t keyspace);
 bool progress_at_former_leader(const struct shard *s, const struct replica *r);
 /* Returns true while `p` reports that of one of its replicas. */
 bool progress_of_former_leader(const struct shard *s, const struct peer *p);
+/* Appends the payload of a client's PROGRESS frame, if any group is busy. */
+void progress_list_groups(const struct shard *s, struct buf *out);
 
 /* Call when work that has waited since `began` advances. */
 void progress_report_entry(struct shard *s, instant began);

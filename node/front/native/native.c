@@ -138,6 +138,7 @@ static enum status submit(struct client *c, const struct frame_header *h,
     if (call_plan_is_request(&q->operation))
         return send_plan(c, q, why);
     q->deadline = deadline_of(h, now);
+    q->expires = !c->pass.inherited; /* another frontend would ask again */
     if (q->operation.op == OP_AWAIT)
         q->deadline =
             instant_min(q->deadline, instant_add(now, MS(AWAIT_CLIENT_MS)));
@@ -151,6 +152,8 @@ static void on_data(struct client *c, const struct frame_header *h,
 {
     struct loop *l = c->native->l;
 
+    if (st == STATUS_OK && native_is_copy(c, q))
+        return;
     c->under_way++;
     c->waits += q->operation.op == OP_AWAIT;
     native_outcome_begin(c, q);
@@ -549,7 +552,7 @@ static struct client *welcome(struct native *d, struct stream *stream,
 
     c->conn = conn_new(d->l->conns, stream, &callbacks, c);
     c->in_process = memory_is_stream(stream);
-    c->reports = c->drains = false;
+    c->reports = c->takes_progress = c->drains = false;
     c->takes_large = c->in_process;
     c->announced = 0;
     if (!c->in_process) /* it is no client of the node */
@@ -665,6 +668,7 @@ static void tick(struct loop *l)
 
     authorize_tick(l);
     relay_tick(l);
+    native_tell_progress(d);
     if (l->ticks % ROOM_LOOK_TICKS)
         return;
     native_log_rejected(d);

@@ -17,6 +17,7 @@ enum {
     /* Unsent bytes at which a client's reads are held back. */
     NATIVE_HOLD_BYTES = 4 << 20,
     NATIVE_REQUESTS_MAX = 4096,  /* requests in flight per client */
+    NATIVE_UNANSWERED_MAX = 8192,
     NATIVE_FULL_SIZE = 160,
     /* Bits of origin.tag for the message type; activity.c uses the rest. */
     NATIVE_TAG_TYPE_BITS = 8,
@@ -55,6 +56,7 @@ struct client {
     bool in_process;     /* another frontend of this node */
     bool reports;        /* it has sent REPORT_ERRORS */
     bool takes_large;    /* it has sent REPORT_TAKES_LARGE */
+    bool takes_progress; /* it has sent REPORT_TAKES_PROGRESS */
     bool drains;         /* it has sent REPORT_DRAINED */
     bool over_rate;      /* a request was refused since the last of those */
     bool is_retry;       /* the latest request repeats an earlier one */
@@ -111,6 +113,10 @@ struct native {
         size_t size;
         uint8_t bytes[NATIVE_KEY_LOG_BYTES];
     } key_logs[2];
+    /* The reads and scripts of old libraries, by a hash: resends.c. */
+    struct unanswered {
+        uint64_t conn, id;
+    } unanswered[NATIVE_UNANSWERED_MAX];
 };
 
 static inline struct native *native_of(const struct loop *l)
@@ -160,6 +166,14 @@ bool native_wants_turn(const struct loop *l);
 /* Cancels a disconnected client's delayed reads, so the shard stops waiting for
  * them. */
 void native_forget_held(struct client *c);
+
+/* ---- resends.c ---- */
+
+/* Sends PROGRESS to the clients that wait. Call at each tick. */
+void native_tell_progress(struct native *d);
+/* Returns true if `q` must be dropped: an earlier attempt will be answered. */
+bool native_is_copy(struct client *c, const struct request *q);
+void native_answered(struct client *c, uint64_t id);
 
 /* ---- reserved_connections.c: connections above the limit ---- */
 

@@ -35,6 +35,7 @@ void native_on_report(struct client *c, uint64_t id, struct slice payload)
     if (m.event == REPORT_ERRORS) {
         c->reports = true;
         c->takes_large |= m.op & REPORT_TAKES_LARGE;
+        c->takes_progress |= m.op & REPORT_TAKES_PROGRESS;
     } else if (m.event == REPORT_DRAINED) {
         c->drains = true;
         c->over_rate = false;

@@ -142,6 +142,7 @@ void native_reply(struct loop *l, const struct effect *e)
         return; /* a closing connection's watches end without a reply */
     if (e->reply.op == OP_AWAIT && c->waits)
         c->waits--;
+    native_answered(c, e->reply.to.id);
     native_note_reply(c, e);
     if (e->reply.op == OP_AWAIT && e->reply.reply.status == STATUS_TIMEOUT &&
         !instant_reached(node_now(), c->wakes_until)) {

@@ -369,6 +369,7 @@ struct cluster {
         unsigned quarantines, refused_hellos, changes;
         unsigned made, dropped; /* replicas that joined a node, left it */
         uint64_t steps;
+        uint64_t reads; /* of stores, for GETs, calls and pages */
     } count;
 };
 

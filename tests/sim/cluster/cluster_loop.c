@@ -94,6 +94,7 @@ static void charge_read(struct cluster *c, struct sim_loop *l,
                                ? c->o.get_steps
                                : c->o.look_steps;
 
+    c->count.reads++;
     cluster_work(c, l->node, steps);
     read_queue_charge(l->shard, steps * c->o.step_ns / 1000);
 }

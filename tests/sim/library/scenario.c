@@ -3,6 +3,7 @@
 
 #include "proto/map/map_group.h"
 #include "tests/sim/faults/steward.h"
+#include "tests/sim/library/backlog.h"
 #include "tests/sim/library/program.h"
 #include "tests/sim/library/stale_reads.h"
 #include "tests/sim/redis/scenario.h"
@@ -333,6 +334,8 @@ void library_trial_run(struct trial *t, const struct course *x,
     }
     if (first[WORKLOAD_registers] && x->o.seed % 3 == 1 && !x->o.moves)
         stale_reads_check(first[WORKLOAD_registers]);
+    if (apps.stable && !apps.nodes.reads_max && !apps.nodes.forwards_max)
+        backlog_check();
     programs_close();
     front_trial_judge(t);
 }

@@ -14,6 +14,7 @@
 #include "proto/base/invariant.h"
 #include "proto/base/planted.h"
 #include "proto/call/eval.h"
+#include "proto/levels.h"
 #include "proto/op/round.h"
 
 enum {
@@ -160,6 +161,8 @@ void forwarding_send(struct shard *s, const struct routed *q,
     f.forwarder = forward_term_for(s, p, q);
     f.sender = sender_of(q->from);
     f.remaining_ms = remaining_ms(s, q);
+    f.expires = q->expires &&
+                (node == s->o.node || s->map->level >= LEVEL_OF_EXPIRING_READS);
     shard_wake_by(&s->earliest, q->deadline);
     forward_encode(peers_out(p, CHANNEL_BULK), &f);
 }

@@ -27,6 +27,7 @@ enum {
     SLOW_ROUND_MS = 10,
     GETS_AT_ONCE = 16,  /* so that the shell can prefetch for them */
     STARTED_US = 16000, /* a kind's started jobs should cost about so much */
+    LATE_MS = 1000,     /* a job that takes longer may wait for a hung disk */
     STUCK_MS = 10000,   /* without a finished job, there is no progress */
 };
 
@@ -69,9 +70,10 @@ struct read_queue {
     struct kind kinds[KINDS];
     LIST_HEAD(, flow) buckets[BUCKETS];
     uint32_t expensive[BUCKETS]; /* hashes of flows whose last read was */
-    struct read_queue *jobs;     /* the second queue, which alone uses these: */
+    /* When a read last resumed or a job ended; in `jobs`, when one started. */
+    instant advanced;
+    struct read_queue *jobs; /* the second queue, which alone uses this: */
     TAILQ_HEAD(, read_job) started;
-    instant advanced; /* when a job last started */
 };
 
 static struct read_queue *queue_new(struct read_queue *jobs)
@@ -236,13 +238,22 @@ static struct flow *next_flow(const struct shard *s, struct read_queue *q,
 void read_queue_turn(struct shard *s)
 {
     struct read_queue *q = s->read_queue;
+    const struct read_job *oldest = TAILQ_FIRST(&q->jobs->started);
 
     q->waits.waited_ms +=
         q->waits.waiting * instant_since(s->now, q->counted).ms;
     q->counted = s->now;
-    if (q->jobs->active &&
-        instant_since(s->now, q->jobs->advanced).ms < STUCK_MS)
-        progress_report_entry(s, q->began);
+    if (oldest && instant_since(s->now, q->jobs->advanced).ms < STUCK_MS)
+        progress_report_entry(s, q->jobs->active ? q->began : oldest->queued);
+}
+
+bool read_queue_advances(const struct shard *s)
+{
+    const struct read_queue *q = s->read_queue;
+    const struct read_job *oldest = TAILQ_FIRST(&q->jobs->started);
+
+    return instant_since(s->now, q->advanced).ms < PROGRESS_EVERY_MS &&
+           (!oldest || instant_since(s->now, oldest->queued).ms < LATE_MS);
 }
 
 static void count_arrival(struct shard *s)
@@ -353,7 +364,7 @@ static void start_job(struct shard *s, struct read_job *j)
     j->state = JOB_STARTED;
     TAILQ_INSERT_TAIL(&q->started, j, link);
     q->kinds[j->kind].pages++;
-    q->advanced = s->now;
+    q->advanced = j->queued = s->now;
     j->start(s, j);
 }
 
@@ -396,6 +407,7 @@ void read_queue_submit(struct shard *s, struct read_job *j,
         f = flow_new(s, q, j->from, job_hash(j), j->kind);
     j->state = JOB_WAITING;
     j->queued = s->now;
+    j->useless = x && x->expires ? x->deadline : INSTANT_NEVER;
     TAILQ_INSERT_TAIL(&f->jobs, j, link);
     count_arrival(s);
 }
@@ -413,6 +425,7 @@ void read_queue_finish(struct shard *s, struct read_job *j, uint64_t us)
     TAILQ_REMOVE(&q->started, j, link);
     k->pages--;
     if (us && !j->cancelled) {
+        s->read_queue->advanced = s->now;
         k->usual_us = k->usual_us ? (7 * k->usual_us + us) / 8 : us;
         note_cost(q, job_hash(j), us <= k->usual_us / 2);
     }
@@ -421,7 +434,8 @@ void read_queue_finish(struct shard *s, struct read_job *j, uint64_t us)
         struct read_job *next = TAILQ_FIRST(&f->jobs);
         k->lead_us = q->as_newest;
         next->cancelled =
-            !next->writes && readpath_has_lost_link(s, next->from);
+            !next->writes && (readpath_has_lost_link(s, next->from) ||
+                              instant_reached(s->now, next->useless));
         dequeue(s, f, next);
         start_job(s, next);
     }
@@ -526,6 +540,7 @@ static void resume_flow(struct shard *s, struct flow *f, struct effects *fx)
     q->current = f;
     q->before_us = q->turn_us;
     q->resumed = 0;
+    q->advanced = s->now;
     do {
         q->resumed++;
         q->waits.waiting--;

@@ -4,8 +4,8 @@
  * Reads run at once until the iteration has spent READ_QUEUE_TURN_US on them.
  * The rest wait here, and so does every later read until the queue is empty.
  * A page of a scan also waits while READ_QUEUE_PAGES_MAX of its kind are being
- * read. A waiting read stays confirmed and has no deadline, like one that a
- * frontend holds back (SAFETY, Reads).
+ * read. A waiting read stays confirmed, like one that a frontend holds back
+ * (SAFETY, Reads). It outlives its deadline, unless its client gives up then.
  *
  * A read's cost is known only afterward, so the next read is chosen by what
  * earlier ones have cost:
@@ -56,7 +56,8 @@ struct read_job {
     /* Private. */
     TAILQ_ENTRY(read_job) link;
     unsigned kind;
-    instant queued;
+    instant queued; /* or when it started */
+    instant useless; /* when its client gives up */
 };
 
 /* ---- for the shell and the frontends ---- */
@@ -98,6 +99,8 @@ bool read_queue_defers_scan(struct shard *s, struct read *x);
 void read_queue_scanned(struct shard *s, const struct read *x);
 /* Adds up the waiting time. */
 void read_queue_turn(struct shard *s);
+/* Returns true if waiting reads are being served, and no job may be stuck. */
+bool read_queue_advances(const struct shard *s);
 instant read_queue_wake_at(const struct shard *s);
 /* Counts the waiting reads one by one, to check `queue_waits.waiting`. */
 unsigned read_queue_recount(const struct shard *s);

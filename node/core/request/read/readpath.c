@@ -88,7 +88,7 @@ static void follow(struct shard *s, struct read *x, struct effects *fx)
     const struct routed q = {.from = x->from, .keyspace = x->keyspace,
                              .operation = &o, .session = &none,
                              .deadline = x->deadline, .slot = x->slot,
-                             .group = x->group};
+                             .group = x->group, .expires = x->expires};
 
     if (!x->stale && wait_slot_follow(s, &q))
         read_free(&s->read_pool, x);
@@ -216,6 +216,11 @@ bool readpath_has_lost_link(struct shard *s, struct origin from)
     return !p || !p->up[CHANNEL_BULK] || from.conn != peers_origin(p);
 }
 
+static bool is_given_up(const struct shard *s, const struct read *x)
+{
+    return x->expires && instant_reached(s->now, x->deadline);
+}
+
 /* A GET or a LOOK is checked when it is read. A scan has no such check, so it
  * repeats those of readpath_read(). */
 bool readpath_resume(struct shard *s, struct read *x, struct effects *fx)
@@ -225,6 +230,10 @@ bool readpath_resume(struct shard *s, struct read *x, struct effects *fx)
     if (!r || !r->raft || has_other_store(r, x) ||
         readpath_has_lost_link(s, x->from)) {
         refuse(s, x, STATUS_UNAVAILABLE, fx);
+        return false;
+    }
+    if (is_given_up(s, x)) {
+        refuse(s, x, STATUS_TIMEOUT, fx);
         return false;
     }
     if (x->op == OP_SCAN && !x->stale && r->role != GROUP_LEADER) {
@@ -354,6 +363,7 @@ struct read *readpath_new(struct shard *s, const struct replica *r,
     if (o->flags & OPERATION_SNAPSHOT)
         x->snapshot = snapshot_of(o);
     x->deadline = q->deadline;
+    x->expires = q->expires;
     return x;
 }
 
@@ -699,7 +709,9 @@ static void on_looked(struct shard *s, struct read *x, const struct event *e,
         store_failed(s, x, STATUS_CORRUPT, fx);
     else if (st == STATUS_CLOSED) /* its job was cancelled */
         replies_refuse(s, x->from, x->op, x->group,
-                       read_queue_cancel_status(x->from), fx);
+                       is_given_up(s, x) ? STATUS_TIMEOUT
+                                         : read_queue_cancel_status(x->from),
+                       fx);
     else if (st != STATUS_CANCELLED)
         replies_refuse(s, x->from, x->op, x->group, st, fx);
     read_free(&s->read_pool, x);

@@ -213,8 +213,8 @@ static bool lags(const struct snapshot_view *v, uint64_t ms)
 
 static struct request request_of(const struct routed *q)
 {
-    return (struct request){
-        .from = q->from, .operation = *q->operation, .deadline = q->deadline};
+    return (struct request){.from = q->from, .operation = *q->operation,
+                            .deadline = q->deadline, .expires = q->expires};
 }
 
 /* The group's writes resume when the last snapshot has left their pause. */

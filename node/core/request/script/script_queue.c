@@ -134,7 +134,7 @@ static void on_admitted(struct shard *s, struct read_job *j)
 void script_request_end_job(struct shard *s, struct script_request *x,
                             uint64_t ms)
 {
-    if (x->job.state != JOB_IDLE && x->source) {
+    if (x->job.state != JOB_IDLE && x->source && !x->held->q.expires) {
         x->held->q.deadline = instant_add(s->now, x->time_left);
         shard_wake_by(&s->evaluations->next_sweep, x->held->q.deadline);
     }
@@ -154,7 +154,7 @@ static bool waits_for_thread(struct shard *s, struct script_request *x)
     if (x->job.state == JOB_IDLE) {
         x->job = (struct read_job){x->held->q.from, !x->source, on_admitted};
         x->time_left = instant_since(x->held->q.deadline, s->now);
-        if (x->source)
+        if (x->source && !x->held->q.expires)
             x->held->q.deadline = INSTANT_NEVER;
         read_queue_submit(s, &x->job, NULL);
     }
@@ -482,6 +482,13 @@ static void advance(struct shard *s, struct group_queue *g, struct effects *fx)
             break; /* `next` may have ended during the proposal */
         }
     }
+    /* A second run has no job, which would report its progress. */
+    for (batch = g->batches; batch; batch = batch->next)
+        if (batch->state == RUNNING && batch->script_run.slow &&
+            instant_since(s->now, batch->began).ms < SCRIPT_CONTEXT_SLOW_MS) {
+            progress_report_entry(s, batch->began);
+            wake(s, SWEEP_MS);
+        }
     if (g->hold.until.ms)
         shard_wake_by(&s->evaluations->next, g->hold.until);
 }

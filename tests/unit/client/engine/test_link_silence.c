@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "client/stream/watch.h"
+#include "proto/codec/report.h"
 
 enum { LOOK_MS = 100, TICK_MS = 10, ATTEMPT_MS = 1000, WATCH_MS = 4000 };
 enum { PIECE = 1000, LARGE = 100 * PIECE };
@@ -194,6 +195,47 @@ FIXTURE_TEST(a_reply_that_is_arriving_is_waited_for)
     assert_int_equal(a.attempts, 1);
     goes_after(behind, ATTEMPT_MS);
     assert_false(stays(before));
+}
+
+static void progress_comes(uint32_t entry)
+{
+    struct buf b = {0};
+
+    buf_u32(&b, entry);
+    frame_comes(
+        (struct frame_header){.type = MESSAGE_PROGRESS, .kind = FRAME_ONEWAY},
+        &b);
+    arrive(SIZE_MAX);
+}
+
+static uint32_t group_asked(void)
+{
+    return t->c->routes.map->groups[engine_group_of(t->c, line->sent.last)].id;
+}
+
+/* Breaks if a backlog gets copies, or a node that was busy is never left. */
+FIXTURE_TEST(a_request_stays_while_its_group_makes_progress)
+{
+    uint64_t id = ask(NULL);
+
+    for (unsigned i = 0; i < 8; i++) {
+        pass(ATTEMPT_MS / 2);
+        assert_true(stays(id));
+        progress_comes(group_asked());
+    }
+    goes_after(id, ATTEMPT_MS);
+}
+
+/* Breaks if a node that serves others holds a request that it cannot serve. */
+FIXTURE_TEST(progress_of_other_work_does_not_count)
+{
+    uint64_t id = ask(NULL);
+
+    pass(ATTEMPT_MS / 2);
+    progress_comes(group_asked() + 1);
+    progress_comes(group_asked() | PROGRESS_STALE);
+    progress_comes(INT32_MAX);
+    goes_after(id, ATTEMPT_MS / 2);
 }
 
 /* Breaks if the client keeps waiting for a node that stalls in mid-reply. */

@@ -21,7 +21,7 @@ coat_unit_tests(
   limits/pacing
   http/metrics http/process http/query http/routes
   http/json_text http/sessions
-  native/translate
+  native/resends native/translate
   http/redis/reply http/redis/request
   http/console/history
   redis/reply/answer redis/dedup redis/keys redis/retry redis/retry_order
@@ -64,6 +64,8 @@ coat_unit_tests(
   WITH redis/talk.c ${root}/node/front/redis/pubsub/broadcast_message.c
   LIBS coat_daemon_test)
 
+target_link_options(unit_node_front_native_resends PRIVATE
+  -Wl,--wrap=progress_reported)
 target_link_options(unit_node_front_redis_retry_order PRIVATE
   -Wl,--wrap=redis_submit,--wrap=conn_closing
   -Wl,--wrap=conn_pending,--wrap=conn_set_pending)

@@ -163,8 +163,11 @@ TEST(a_forward_may_carry_a_term)
     buf_clear(&b);
     f.forwarder.replica = 0;
     f.entry_node = 5;
+    f.expires = true;
     forward_encode(&b, &f);
     assert_true(forward_decode(only_item(&b, ITEM_FORWARD), &got));
+    assert_true(got.expires);
+    assert_int_equal(got.remaining_ms, f.remaining_ms);
     assert_int_equal(got.forwarder.replica, 0);
     assert_int_equal(got.entry_node, 5);
     buf_release(&b);

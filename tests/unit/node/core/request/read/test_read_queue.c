@@ -4,6 +4,7 @@
 #include "node/core/request/read/read_queue.h"
 #include "node/core/txn/progress.h"
 #include "proto/call/calls.h"
+#include "proto/codec/report.h"
 #include "proto/op/scan.h"
 #include "tests/sim/trial.h"
 
@@ -249,7 +250,7 @@ TEST(the_forwarded_reads_of_a_closed_connection_are_not_run)
 
 /* ---- jobs, which the tests finish themselves ---- */
 
-enum { LONG_US = 100000 };
+enum { LONG_US = 100000, IMPATIENT = HERD - 1 };
 
 static struct read_job jobs[200];
 static unsigned n_jobs, n_started;
@@ -270,7 +271,7 @@ static struct read_job *submit(unsigned caller, const char *command)
 {
     const struct slice words[] = {slice_str(command), slice_str("k")};
     struct read_job *j = &jobs[n_jobs++];
-    struct read x = {.op = OP_LOOK};
+    struct read x = {.op = OP_LOOK, .expires = caller == IMPATIENT};
     struct buf value = {0};
     struct operation o;
 
@@ -314,6 +315,38 @@ TEST(a_herd_of_long_reads_leaves_a_worker_to_other_commands)
         finish_one(LONG_US);
     assert_int_equal(n_started, 10 + READ_QUEUE_JOBS_MIN);
     assert_int_equal(submit(BYSTANDER, "HGETALL")->state, JOB_STARTED);
+    stop_jobs();
+}
+
+TEST(a_job_is_cancelled_if_its_client_has_given_up)
+{
+    struct read_job *late, *patient;
+
+    start_jobs();
+    for (unsigned i = 0; i < READ_QUEUE_JOBS_MIN; i++)
+        submit(i, "SMEMBERS");
+    late = submit(IMPATIENT, "SMEMBERS");
+    patient = submit(BYSTANDER, "SMEMBERS");
+    stop_jobs();
+    assert_true(late->cancelled);
+    assert_false(patient->cancelled);
+}
+
+/* Breaks if a long read gets copies, or stale reads stay with a hung disk. */
+TEST(a_running_job_is_progress_only_for_the_leader)
+{
+    struct shard *s = start_jobs();
+    struct buf groups = {0};
+
+    submit(0, "SMEMBERS");
+    for (unsigned i = 0; i < 4; i++) {
+        trial_run(&t, 2 * PROGRESS_EVERY_MS);
+        progress_list_groups(s, &groups);
+        assert_true(groups.size);
+        for (size_t at = 0; at < groups.size; at += sizeof(uint32_t))
+            assert_false(get_u32(groups.data + at) & PROGRESS_STALE);
+        buf_release(&groups);
+    }
     stop_jobs();
 }
 
