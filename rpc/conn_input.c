@@ -2,8 +2,8 @@
  *
  * Usually this is a spare buffer of the connection set. Growing a buffer costs
  * as much as reading the data, so a large message gets a full-size allocation
- * once an eighth of it has arrived. The recipient may keep that memory
- * (conn_memory) instead of copying from it. */
+ * once an eighth of it has arrived and its reservation allows. The recipient
+ * may keep that memory (conn_memory) instead of copying from it. */
 #include <assert.h>
 
 #include "rpc/conn_private.h"
@@ -52,7 +52,8 @@ void conn_input_append(struct conn *c, const uint8_t *data, size_t size)
     if (c->memory && c->wanted < now + READ_SIZE)
         all = MAX_OF(all, c->in.cap + c->in.cap / 8);
     if (now > c->in.cap && c->wanted > LARGE && c->wanted <= UINT32_MAX / 2 &&
-        now >= c->wanted / 8 && now <= all) {
+        now >= c->wanted / 8 && now <= all &&
+        (!c->claim || c->reserved >= c->wanted)) {
         struct blob *memory = blob_new(all);
         move(c, (struct buf){.data = memory->data, .cap = all}, memory);
     } else if (now > c->in.cap && c->memory) {

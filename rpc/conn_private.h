@@ -54,6 +54,7 @@ struct conn_set {
     unsigned waiting;        /* claims that are not granted in full */
     size_t reserved;         /* sum of `conn.reserved` */
     size_t unreserved;       /* sum of `conn.held` without a reservation */
+    uint64_t freed;          /* bytes, since all claims were last examined */
 
     /* With options.reading_ms: when reading began after the last flush, on the
      * clock of uv_hrtime(), 0: not yet; and who is in line. */

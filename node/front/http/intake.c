@@ -9,6 +9,7 @@
 #include "node/front/http/probes.h"
 #include "node/front/limits/limiter.h"
 #include "proto/op/operation_limit.h"
+#include "rpc/conn_reserve.h"
 
 enum {
     /* How many requests with headers above HTTP_HEAD_MAX may be buffered at a
@@ -27,35 +28,51 @@ static bool has_api(const struct exchange *x)
 
 /* ---- memory ---- */
 
-static bool fits(const struct exchange *x)
+#define BODIES_MAX (budget(BUDGET_CLIENT_INPUT) / 4)
+
+/* Returns what other bodies than that of `x` have reserved in the budget. */
+static size_t used_by_others(const struct exchange *x)
 {
-    return x->server->body_bytes - x->reserved + x->reader.announced <=
-           budget(BUDGET_CLIENT_INPUT) / 4;
+    const struct http_server *s = x->server;
+
+    return s->body_bytes - x->reserved -
+           (s->overdrawn ? s->overdrawn->reserved : 0);
 }
 
-/* One body at a time may exceed the budget. Otherwise chunked bodies, which
- * grow, could all wait for each other. */
-static bool is_next(const struct exchange *x)
+static bool fits(const struct exchange *x)
+{
+    return x->server->overdrawn != x &&
+           conn_reserve_fits(BODIES_MAX, used_by_others(x),
+                             (size_t)x->reader.announced);
+}
+
+/* One body at a time is outside the budget. Otherwise chunked bodies, which
+ * grow, could all wait for each other, and large ones could starve. */
+static bool may_overdraw(const struct exchange *x)
 {
     const struct http_server *s = x->server;
     const struct exchange *first = TAILQ_FIRST(&s->in[PHASE_QUEUED]);
 
-    return s->overdrawn == x ||
-           ((!first || first == x) && (!s->overdrawn || fits(x)));
+    return s->overdrawn ? s->overdrawn == x : !first || first == x;
 }
 
-/* Reserves memory for the request's body, or returns false. The reservation
- * lasts until the response, because the handler keeps a copy. */
+/* Reserves memory for the next read of the request's body, or returns false.
+ * The reservation lasts until the response, because the handler keeps a
+ * copy. */
 static bool reserve_body(struct exchange *x)
 {
     size_t size = (size_t)x->reader.announced;
 
-    if (size <= BODY_SMALL || size <= x->reserved)
+    if (size <= BODY_SMALL || size <= x->reserved ||
+        x->body.size + PROGRESS_BYTES <= x->reserved)
         return true;
-    if (!is_next(x) && !(x->reserved && fits(x)))
-        return false;
-    if (!fits(x))
+    if (fits(x))
+        size = conn_reserve_step(BODIES_MAX, used_by_others(x), size,
+                                 MAX_OF(x->reserved, x->body.size));
+    else if (may_overdraw(x))
         x->server->overdrawn = x;
+    else
+        return false;
     x->server->bodies_moved = x->server->l->ticks;
     x->server->body_bytes += size - x->reserved;
     x->reserved = size;
@@ -64,17 +81,23 @@ static bool reserve_body(struct exchange *x)
 
 bool intake_can_admit(const struct http_server *s)
 {
-    const struct exchange *x = TAILQ_FIRST(&s->in[PHASE_QUEUED]);
+    const struct exchange *x;
 
-    return x && is_next(x);
+    TAILQ_FOREACH(x, &s->in[PHASE_QUEUED], next)
+        if (fits(x) || may_overdraw(x))
+            return true;
+    return false;
+}
+
+static void admit_queued(struct exchange *x, void *arg UNUSED)
+{
+    if (reserve_body(x))
+        server_resume(x, x->head.size ? PHASE_BODY : PHASE_HEAD);
 }
 
 void intake_admit_queued(struct http_server *s)
 {
-    struct exchange *x;
-
-    while ((x = TAILQ_FIRST(&s->in[PHASE_QUEUED])) && reserve_body(x))
-        server_resume(x, x->head.size ? PHASE_BODY : PHASE_HEAD);
+    server_each(s, PHASE_QUEUED, admit_queued, NULL);
 }
 
 /* Accounts for a buffered request head (request line and headers). If too many
@@ -232,8 +255,8 @@ static void await_body(struct exchange *x, struct slice head)
     }
     x->expects = false;
     buf_append(&x->head, head.data, head.size);
-    if (x->reader.announced)
-        buf_reserve(&x->body, (size_t)x->reader.announced);
+    if (x->reserved)
+        buf_reserve(&x->body, x->reserved);
     server_move(x, PHASE_BODY);
 }
 

@@ -237,6 +237,71 @@ RESERVE_TEST(small_messages_pass_the_waiting_ones)
     assert_int_equal(delivered, 1);
 }
 
+/* Lets 60 uploads of `size` arrive slowly, until all the memory is in use. A
+ * smaller message must pass at each step, and all uploads must end. */
+static void pass_slow_uploads(uint32_t size)
+{
+    enum { UPLOADS = 60, STEPS = 16, LEAST_BUDGET = 36 * MIB };
+    struct slice upload = message(&inputs[0], 1, size);
+    struct slice page = message(&inputs[1], 1, 200'000);
+
+    set->options.partial_max = LEAST_BUDGET;
+    while (count < UPLOADS)
+        sends(upload, 0);
+    for (unsigned step = 1; step <= STEPS; step++) {
+        for (unsigned i = 0; i < UPLOADS; i++)
+            senders[i].sent = (size_t)size / STEPS * step;
+        run();
+        sends(page, SIZE_MAX);
+        run();
+        assert_int_equal(delivered, step);
+    }
+    assert_true(set->waiting > 0);
+    for (unsigned i = 0; i < UPLOADS; i++)
+        senders[i].sent = upload.size;
+    run();
+    assert_int_equal(delivered, STEPS + UPLOADS);
+    assert_true(peak <= LEAST_BUDGET);
+}
+
+RESERVE_TEST(a_message_passes_slow_uploads)
+{
+    pass_slow_uploads(MIB);
+}
+
+RESERVE_TEST(a_message_passes_slow_uploads_of_the_largest_size)
+{
+    pass_slow_uploads(16 * MIB);
+}
+
+/* Breaks if a sender holds what it has only announced. */
+RESERVE_TEST(an_upload_passes_those_that_have_sent_little)
+{
+    struct slice m = message(&inputs[0], 1, 15 * MIB);
+
+    set->options.partial_max = 128 * MIB;
+    while (count < 60)
+        sends(m, MIB / 8);
+    run();
+    sends(m, SIZE_MAX);
+    run();
+    assert_int_equal(delivered, 1);
+}
+
+/* Breaks if a message that has had to wait stays behind a larger one. */
+RESERVE_TEST(freed_memory_goes_to_a_waiting_message_that_fits)
+{
+    struct slice large = message(&inputs[0], 1, 2 * MIB);
+    struct slice small = message(&inputs[1], 1, MIB / 2);
+
+    sends(large, MIB);
+    sends(large, MIB);
+    while (count < 12)
+        sends(small, SIZE_MAX);
+    run();
+    assert_int_equal(delivered, 10);
+}
+
 RESERVE_TEST(a_stalled_sender_is_closed_only_if_others_wait)
 {
     struct slice m = message(&inputs[0], 1, 2 * MIB);
