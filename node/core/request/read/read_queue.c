@@ -25,6 +25,7 @@ enum {
     QUANTUM_US = 500,   /* a connection's time in each round */
     CHEAP_US = 100,     /* a read that takes longer is expensive */
     SLOW_ROUND_MS = 10,
+    DEEP_READS = 16,    /* a flow of so many would bury the newest ones */
     GETS_AT_ONCE = 16,  /* so that the shell can prefetch for them */
     STARTED_US = 16000, /* a kind's started jobs should cost about so much */
     LATE_MS = 1000,     /* a job that takes longer may wait for a hung disk */
@@ -278,6 +279,10 @@ static void add(struct shard *s, struct read *x)
         f = flow_new(s, q, x->from, hash, kind_of(x));
     x->queued = s->now;
     read_list_add(&f->reads, x);
+    if (f->is_newest && f->reads.n >= DEEP_READS) {
+        TAILQ_REMOVE(&q->kinds[f->kind].newest, f, newest);
+        f->is_newest = false;
+    }
     count_arrival(s);
 }
 

@@ -14,7 +14,7 @@
  * 2. Within a kind, connections get equal time, by deficit round robin. A
  *    forwarded read counts for the connection that first sent it.
  * 3. Once that round is slow, the newest connections get half of the kind's
- *    time, unless their last read was expensive.
+ *    time, unless their last read was expensive or they have many waiting.
  *
  * A connection's reads keep their order, and so do its scans. The reads of
  * transactions and of the shard itself never wait, nor do inline scripts. They

@@ -203,6 +203,21 @@ TEST(a_newcomer_passes_a_herd_with_the_same_command)
     stop();
 }
 
+/* Breaks if each later pipeline goes first, as the newest connection. */
+TEST(one_read_passes_later_pipelines_of_the_same_command)
+{
+    start(costly());
+    for (unsigned i = 0; i < 300; i++) {
+        if (i == 150)
+            look(leader, BYSTANDER);
+        for (unsigned n = 0; n < 16; n++)
+            look(leader, i);
+    }
+    assert_in_range(await(BYSTANDER, STATUS_OK), 0, FAIR_MS);
+    await_all();
+    stop();
+}
+
 /* Both pipelines arrive on one link, and each keeps its order. */
 TEST(a_short_pipeline_passes_a_deep_one)
 {
