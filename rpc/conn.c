@@ -98,6 +98,7 @@ static void output_changed(struct conn *c)
     size_t pending = conn_pending(c);
 
     c->set->pending += pending - c->counted;
+    c->set->produced += pending - MIN_OF(pending, c->counted);
     c->counted = pending;
     if (c->closing)
         return;
@@ -435,16 +436,18 @@ static size_t deliver(struct conn *c, struct slice bytes)
 {
     enum { AT_ONCE = 256 * 1024 }; /* of what was read ahead; then others */
     struct slice left = bytes;
-    const uint64_t until = c->burst + conn_quantum(c);
+    const unsigned quantum = conn_quantum(c);
+    const uint64_t first = c->burst, began_ns = c->set->clock_ns;
 
     assert(!c->delivering);
     c->delivering = true;
-    c->stashed = false;
+    c->stashed = c->gave_way = false;
     while (left.size) {
         size_t size;
 
         if (!may_deliver(c) || bytes.size - left.size >= AT_ONCE ||
-            c->burst == until) {
+            c->burst == first + quantum ||
+            (c->burst > first && conn_slice_is_over(c, began_ns, quantum))) {
             c->stashed = true;
             break;
         }

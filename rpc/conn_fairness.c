@@ -12,11 +12,19 @@
  * queue is parked: it is removed from the poll until it is admitted. */
 #include "rpc/conn_private.h"
 
-bool conn_line_is_over(const struct conn_set *set, uint64_t since)
+enum { NS_PER_BYTE_WRITTEN = 1 };
+
+uint64_t conn_clock(struct conn_set *set)
+{
+    set->clock_ns = uv_hrtime() + set->produced * NS_PER_BYTE_WRITTEN;
+    return set->clock_ns;
+}
+
+bool conn_line_is_over(struct conn_set *set, uint64_t since)
 {
     uint64_t ns_max = (uint64_t)set->options.reading_ms * 1000000;
 
-    return ns_max && uv_hrtime() - since >= ns_max;
+    return ns_max && conn_clock(set) - since >= ns_max;
 }
 
 void conn_line_leave(struct conn *c)
@@ -90,7 +98,7 @@ bool conn_line_may_read(struct conn *c)
         return false;
     }
     if (!set->reading_since)
-        set->reading_since = uv_hrtime(); /* the first read starts the clock */
+        set->reading_since = conn_clock(set); /* the first read starts it */
     if (c->read_in != set->turn)
         c->read_now = 0;
     c->read_in = set->turn;

@@ -57,12 +57,17 @@ struct conn_set {
     uint64_t freed;          /* bytes, since all claims were last examined */
 
     /* With options.reading_ms: when reading began after the last flush, on the
-     * clock of uv_hrtime(), 0: not yet; and who is in line. */
+     * clock of conn_clock(), 0: not yet; and who is in line. */
     uint64_t reading_since;
     struct conn_list line; /* who waits or is parked, oldest first */
     unsigned line_count, parked_count, called_count;
     uint64_t turn; /* flushes so far */
     uint64_t late; /* the turn behind which a whole line was called, or 0 */
+
+    uint64_t clock_ns; /* the last result of conn_clock() */
+    uint64_t produced; /* bytes of output so far */
+    uint32_t (*recent_us)(void); /* or NULL */
+    uint32_t checked_us;         /* its result when a slice was last checked */
 
     /* Runs while `ready` or `backlog` is not empty: the loop does not wait. */
     uv_idle_t idle;
@@ -121,6 +126,7 @@ struct conn {
     size_t dropping; /* bytes left of a frame that is not delivered */
     uint64_t burst;  /* messages delivered since nothing was left stashed */
     bool backlogged;
+    bool gave_way; /* its last delivery ended for the sake of others */
 
     struct ready_queue *ready_in; /* or NULL */
     bool is_dirty;
@@ -186,8 +192,11 @@ bool conn_line_may_read(struct conn *c);
 void conn_line_leave(struct conn *c);
 /* A flush begins. No callback runs. */
 void conn_line_turn(struct conn_set *set);
-/* Is the time for reading over that began at `since`, by uv_hrtime()? */
-bool conn_line_is_over(const struct conn_set *set, uint64_t since);
+/* Returns the time in ns, plus an estimate of what writing the output costs.
+ * That happens only at the flush, and may take longer than producing it. */
+uint64_t conn_clock(struct conn_set *set);
+/* Is the time for reading over that began at `since`? Calls conn_clock(). */
+bool conn_line_is_over(struct conn_set *set, uint64_t since);
 
 /* conn_backlog.c */
 
@@ -195,6 +204,8 @@ bool conn_line_is_over(const struct conn_set *set, uint64_t since);
 void conn_backlog_update(struct conn *c);
 /* Returns how many messages `c` may deliver before others have their turn. */
 unsigned conn_quantum(const struct conn *c);
+/* Call between messages. Returns true if the quantum has used up its time. */
+bool conn_slice_is_over(struct conn *c, uint64_t began_ns, unsigned quantum);
 
 /* conn_input.c: all that changes the memory of `in` */
 

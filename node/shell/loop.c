@@ -40,7 +40,7 @@
 #include "node/store/store_env.h"
 #include "proto/auth/rights.h"
 #include "proto/base/log.h"
-#include "rpc/conn.h"
+#include "rpc/conn_backlog.h"
 #include "rpc/net/memory.h"
 
 enum {
@@ -646,6 +646,7 @@ void loop_init(struct loop *l, struct node *n, unsigned index)
     clients.payload_max = LARGE_FRAME_PAYLOAD_MAX; /* see native/auth.c */
     clients.partial_max = budget(BUDGET_CLIENT_INPUT);
     l->conns = conn_set_new(l->uv, clients);
+    conn_set_follow_clock(l->conns, node_last_us);
     if (rights_new(slice_of("", 0), &l->rights) != STATUS_OK)
         node_die("users", "cannot begin without any");
     top_meter_init(&l->top, (uint32_t)node_now_us().us, node_now());

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/request/read/readpath.h"
 #include "node/front/redis/across.h"
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/admin/rights.h"
@@ -512,6 +513,19 @@ static bool goes_on(struct redis_cmd *cmd)
 }
 
 /* Nothing goes out while something before it is to be asked again. */
+/* Returns how many parts may be in flight. A batch counts as one command, so a
+ * few hundred of them could take all places for reads. Only a batch may slow
+ * down, because no later command of its client can overtake it. */
+static uint32_t window_of(const struct redis_cmd *cmd)
+{
+    enum { CROWDED_WINDOW = 16 };
+    const struct shard *s = cmd->client->door->l->shard;
+
+    return cmd->batching == CMD_BATCH && s && readpath_is_crowded(s)
+               ? CROWDED_WINDOW
+               : REDIS_WINDOW;
+}
+
 void redis_issue(struct redis_cmd *cmd)
 {
     struct operation o;
@@ -524,7 +538,7 @@ void redis_issue(struct redis_cmd *cmd)
     if (cmd->failed != STATUS_OK)
         cmd->n_parts = cmd->issued;
     while (cmd->issued < cmd->n_parts && cmd->state != CMD_RETRYING &&
-           cmd->issued - cmd->first < REDIS_WINDOW) {
+           cmd->issued - cmd->first < window_of(cmd)) {
         redis_part_operation(cmd, cmd->issued, &o);
         redis_submit(cmd, cmd->issued++, &o);
         if (cmd->failed != STATUS_OK)

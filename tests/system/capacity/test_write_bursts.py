@@ -19,8 +19,10 @@ MIB = 1 << 20
 
 @contextlib.contextmanager
 def limited(mib: int, nodes: int = 1, groups: int = 1,
-            secure: bool | None = None) -> Iterator[Cluster]:
-    with Cluster(nodes, groups, start=False, options=API, secure=secure) as c:
+            secure: bool | None = None,
+            options: tuple[str, ...] = API) -> Iterator[Cluster]:
+    with Cluster(nodes, groups, start=False, options=options,
+                 secure=secure) as c:
         for node in c.nodes.values():
             node.prefix = cgroups.mock_limit(mib)
         c.start()

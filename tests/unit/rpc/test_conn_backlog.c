@@ -16,17 +16,35 @@ static struct client {
     struct conn *conn;
     bool reading;
     unsigned sent, read, delivered;
+    unsigned cheap, extra_us; /* messages after the cheap ones take longer */
+    size_t reply_size;
+    bool batches; /* takes all of its input at once, if it may */
 } clients[DEEP + 1], *const bystander = &clients[DEEP];
 static uv_loop_t loop;
 static struct conn_set *set;
 static unsigned delivered; /* by all */
+static uint64_t extra_us, clock_reads;
 
 /* Only messages take time. */
 uint64_t clock_ns(void) __asm__("__wrap_uv_hrtime");
 
+static uint32_t now_us(void)
+{
+    return (uint32_t)((uint64_t)delivered * READING_MS * 1000 / BUDGET +
+                      extra_us);
+}
+
 uint64_t clock_ns(void)
 {
-    return 1 + (uint64_t)delivered * READING_MS * 1000000 / BUDGET;
+    clock_reads++;
+    return 1 + (uint64_t)now_us() * 1000;
+}
+
+static enum status try_write(struct stream *s UNUSED, struct slice bytes,
+                             size_t *taken)
+{
+    *taken = bytes.size;
+    return STATUS_OK;
 }
 
 static enum status read_start(struct stream *s)
@@ -43,11 +61,25 @@ static void read_stop(struct stream *s)
 static size_t on_bytes(struct conn *conn, struct slice bytes, size_t *wanted)
 {
     struct client *c = conn_user(conn);
+    const size_t n = c->batches ? bytes.size : 1;
 
     *wanted = 1;
-    assert_int_equal(bytes.data[0], c->delivered++ % 251);
-    delivered++;
-    return 1;
+    if (n > conn_batch_max(conn)) {
+        conn_give_way(conn);
+        conn_postpone(conn);
+        return 0;
+    }
+    assert_int_equal(bytes.data[0], c->delivered % 251);
+    c->delivered += (unsigned)n;
+    delivered += (unsigned)n;
+    if (c->delivered > c->cheap)
+        extra_us += c->extra_us;
+    if (c->reply_size) {
+        memset(buf_grow(conn_begin_bytes(conn), c->reply_size), 0,
+               c->reply_size);
+        conn_end_bytes(conn);
+    }
+    return n;
 }
 
 static void on_close(struct conn *c UNUSED, enum status why UNUSED,
@@ -57,16 +89,20 @@ static void on_close(struct conn *c UNUSED, enum status why UNUSED,
 
 static int begin(void **state UNUSED)
 {
-    static const struct stream_ops ops = {
-        .read_start = read_start, .read_stop = read_stop, .close = read_stop};
+    static const struct stream_ops ops = {.read_start = read_start,
+                                          .read_stop = read_stop,
+                                          .try_write = try_write,
+                                          .close = read_stop};
     static const struct conn_events events = {
         .on_bytes = on_bytes, .on_close = on_close, .ahead_max = 1 << 20};
     struct conn_options o = conn_options_default();
 
     assert_int_equal(uv_loop_init(&loop), 0);
     o.reading_ms = READING_MS;
+    o.pending_max = 256 << 20;
     set = conn_set_new(&loop, o);
-    delivered = 0;
+    conn_set_follow_clock(set, now_us);
+    extra_us = clock_reads = delivered = 0;
     for (struct client *c = clients; c <= bystander; c++) {
         *c = (struct client){.stream.ops = &ops};
         c->conn = conn_new(set, &c->stream, &events, c);
@@ -108,6 +144,9 @@ static void iterate(void)
     uv_run(&loop, UV_RUN_NOWAIT);
     for (struct client *c = clients; c <= bystander; c++)
         poll_client(c);
+    for (struct client *c = clients; c <= bystander; c++)
+        if (c->batches)
+            conn_resume(c->conn);
     conn_set_flush(set);
     assert_true(delivered - before <= 3 * (BUDGET + DEPTH));
 }
@@ -187,4 +226,54 @@ TEST_WITH(pipelines_stay_whole_without_overload, begin, end)
     clients[50].sent = DEPTH;
     iterate();
     assert_int_equal(delivered, 50 * 16 + DEPTH);
+    assert_true(clock_reads < delivered / 8);
+}
+
+/* Breaks if a quantum is only a number of messages, or if cheap messages hide
+ * the costly ones that follow them. */
+TEST_WITH(costly_messages_end_a_quantum_early, begin, end)
+{
+    clients[0].cheap = 1001;
+    clients[0].extra_us = 10'000;
+    clients[0].sent = clients[0].cheap + 100;
+    while (clients[0].delivered < clients[0].sent) {
+        const uint32_t began_us = now_us();
+
+        bystander->sent++;
+        iterate();
+        assert_in_range(now_us() - began_us, 1, 25'000);
+    }
+    assert_in_range(bystander->delivered, bystander->sent - 1, bystander->sent);
+}
+
+/* Breaks if each new pipeline gets its first 8 messages at any cost. */
+TEST_WITH(costly_pipelines_get_short_slices, begin, end)
+{
+    for (struct client *c = clients; c < bystander; c++)
+        c->extra_us = 300;
+    flood();
+    bystander->sent++;
+    assert_in_range(bystander_waits(), DEEP, 8 * DEEP - 1);
+}
+
+/* Breaks if replies are free until the flush, which then takes long. */
+TEST_WITH(output_counts_as_time, begin, end)
+{
+    clients[0].reply_size = 100'000;
+    clients[0].sent = 200;
+    iterate();
+    assert_in_range(conn_sent(clients[0].conn), 1, 8 << 20);
+}
+
+/* Breaks if a batch counts as one message, or never gets its turn. */
+TEST_WITH(one_request_passes_batches, begin, end)
+{
+    for (struct client *c = clients; c < bystander; c++)
+        c->batches = true;
+    flood();
+    bystander->sent++;
+    assert_in_range(bystander_waits(), 1, DEEP * DEPTH / 20);
+    for (unsigned i = 0; i < DEEP; i++)
+        iterate();
+    assert_int_equal(delivered, DEEP * DEPTH + 1);
 }

@@ -206,6 +206,12 @@ static bool evades_hold(const struct replica *r, const struct read *x)
     return r && r->role != GROUP_LEADER && r->machine.images.on && !x->stale;
 }
 
+bool readpath_is_crowded(const struct shard *s)
+{
+    return s->read_pool.out > s->read_pool.max / 2 ||
+           s->forwards.count > s->forwards.max / 2;
+}
+
 bool readpath_has_lost_link(struct shard *s, struct origin from)
 {
     const struct peer *p;

@@ -39,6 +39,9 @@ void readpath_read(struct shard *s, struct replica *r, struct read *x,
 /* Continues a read that has waited in read_queue.h, and takes ownership of `x`.
  * Returns false if it was refused. */
 bool readpath_resume(struct shard *s, struct read *x, struct effects *fx);
+/* Returns true if half of the places for reads, or for forwarded requests, are
+ * taken. Requests get BUSY once all are. */
+bool readpath_is_crowded(const struct shard *s);
 /* Returns true if the link of a forwarded request can take no reply. */
 bool readpath_has_lost_link(struct shard *s, struct origin from);
 /* Executes a read without checking its slot. */

@@ -13,6 +13,7 @@
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/base/path_count.h"
 #include "proto/call/eval.h"
+#include "rpc/conn_backlog.h"
 
 enum {
     COMMANDS_MIN = 8,
@@ -172,6 +173,12 @@ static bool try_batch(struct redis_client *c)
     struct batch_survey survey = batch_look_ahead(c);
     struct redis_batch *b;
 
+    if (survey.gives_way) {
+        p->waited = true; /* so that it tries again */
+        conn_give_way(c->conn);
+        redis_yield(c);
+        return false;
+    }
     if (survey.wanted && survey.crosses &&
         !instant_reached(node_now(), p->single_before)) {
         p->single_until = c->taken + survey.bytes / COMMANDS_MIN;

@@ -15,6 +15,7 @@
 #include "node/front/redis/pipeline/rule.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/stats/slowlog.h"
+#include "rpc/conn_backlog.h"
 
 enum {
     KEYLESS_ARGS_MAX = 64,
@@ -273,7 +274,7 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
     struct rule rule = {.ordered = p->ordered};
     struct unit u = {.scan = &s};
     const enum change_content content = stream_content(c);
-    unsigned streamed = 0;
+    unsigned streamed = 0, allowed = conn_batch_max(c->conn);
     enum role role;
 
     s.input.size = MIN_OF(s.input.size, (size_t)BATCH_BYTES);
@@ -286,6 +287,9 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
     while (left && (role = scan_next(&s)) != ROLE_END) {
         const unsigned keys = u.keys;
 
+        out.gives_way = !allowed--;
+        if (out.gives_way)
+            break;
         if (role == ROLE_DATA)
             add_data(&u);
         if (role == ROLE_DATA && is_streamed(s.what, content))
