@@ -279,7 +279,7 @@ RESERVE_TEST(an_upload_passes_those_that_have_sent_little)
 {
     struct slice m = message(&inputs[0], 1, 15 * MIB);
 
-    set->options.partial_max = 128 * MIB;
+    set->options.partial_max = (size_t)128 * MIB;
     while (count < 60)
         sends(m, MIB / 8);
     run();
