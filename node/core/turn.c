@@ -212,6 +212,17 @@ static instant reaper_wake_at(const struct shard *s)
     return instant_min(s->jobs->reaper.next_look, s->jobs->reaper.next_purge);
 }
 
+/* Only here have all effects been carried out. Any later step may end a batch
+ * or a round, whose memory its replies then borrow until the turn is over. */
+static void bury(struct shard *s)
+{
+    script_queue_bury(s);
+    coordinator_bury(s);
+    large_write_bury(s);
+    blocked_bury(s);
+    replica_bury(s);
+}
+
 static void evict(struct shard *s, struct effects *fx)
 {
     if (evictor_turn(s, fx))
@@ -267,7 +278,7 @@ static instant send_wake_at(const struct shard *s)
  * and send the reply. APPLY only continues what those had to leave. */
 #define STEPS(X)                                                               \
     /* First learn what has changed. */                                        \
-    X(BURY, replica_bury(s), NEVER, ANY)                                       \
+    X(BURY, bury(s), NEVER, ANY)                                               \
     X(CLOCK, timekeeper_turn(s, wall_ms), NEVER, ANY)                          \
     X(REJOIN, rejoin_review(s), rejoin_wake_at(s), ANY)                        \
     X(STARTUP, startup_wait_turn(s), NEVER, AFTER(CLOCK))                      \

@@ -271,7 +271,7 @@ void blocked_confirmed(struct shard *s, const struct replica *r,
     } else if (!a.type) {
         struct buf *out = new_reply_buffer(s->blocked);
         key_events_finished(&r->machine.locks, r->applied, out);
-        reply.has_value = s->blocked->keeps_replies = true;
+        reply.has_value = true;
         reply.value = buf_slice(out);
     }
     replies_send(s, x->from, OP_AWAIT, &reply, fx);
@@ -692,14 +692,16 @@ static void sweep(struct shard *s, struct effects *fx)
 
 /* ---- per-iteration work ---- */
 
+void blocked_bury(struct shard *s)
+{
+    free_replies(s->blocked);
+}
+
 void blocked_turn(struct shard *s, struct effects *fx)
 {
     struct blocked *b = s->blocked;
     struct queue *q;
 
-    if (!b->keeps_replies)
-        free_replies(b);
-    b->keeps_replies = false;
     if (instant_reached(s->now, b->handover.until))
         end_handover(s);
     if (instant_reached(s->now, b->next_sweep))

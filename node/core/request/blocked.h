@@ -89,6 +89,8 @@ void blocked_review(struct shard *s, struct effects *fx);
  * to be down. */
 void blocked_peers_changed(struct shard *s);
 
+/* Frees what replies have borrowed. Call when no effect is pending. */
+void blocked_bury(struct shard *s);
 /* Checks changed keys and times out waits. Call once per loop iteration. */
 void blocked_turn(struct shard *s, struct effects *fx);
 instant blocked_wake_at(const struct shard *s);

@@ -84,7 +84,6 @@ struct blocked {
     } handover;
     struct buf *replies; /* reply buffers of this loop iteration */
     unsigned n_replies, cap_replies;
-    bool keeps_replies; /* one was made since the last turn */
     size_t reply_bytes;
 };
 

@@ -631,13 +631,17 @@ static void end(struct shard *s, struct large_write **at, struct effects *fx)
     free(x);
 }
 
+void large_write_bury(struct shard *s)
+{
+    deferred_clear(&s->large_writes->spent);
+}
+
 void large_write_turn(struct shard *s, struct effects *fx)
 {
     struct large_writes *l = s->large_writes;
     struct large_write **at = &l->head, *x;
     unsigned active = 0;
 
-    deferred_clear(&l->spent);
     if (!instant_reached(s->now, l->next))
         return;
     l->next = INSTANT_NEVER;

@@ -41,6 +41,8 @@ void large_write_make_room(struct shard *s, struct replica *r,
                            const struct operation *part, struct effects *fx);
 /* Records how long the last small disk sync took. Call ten times a second. */
 void large_write_on_disk(struct shard *s, uint32_t sync_us);
+/* Frees what replies have borrowed. Call when no effect is pending. */
+void large_write_bury(struct shard *s);
 void large_write_turn(struct shard *s, struct effects *fx);
 /* Returns when large_write_turn() must be called next. */
 instant large_write_wake_at(const struct shard *s);

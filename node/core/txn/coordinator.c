@@ -551,14 +551,18 @@ static bool advance(struct shard *s, struct coordinator *c, struct effects *fx)
             !(c->lanes->ends.ms && instant_reached(s->now, c->lanes->ends)));
 }
 
+void coordinator_bury(struct shard *s)
+{
+    rounds_free(s->coordinators->spent);
+    s->coordinators->spent = NULL;
+    deferred_clear(&s->coordinators->answered);
+}
+
 void coordinator_turn(struct shard *s, struct effects *fx)
 {
     struct coordinators *all = s->coordinators;
     struct coordinator **at = &all->first, *c;
 
-    rounds_free(all->spent);
-    all->spent = NULL;
-    deferred_clear(&all->answered);
     if (!instant_reached(s->now, all->next))
         return;
     all->next = INSTANT_NEVER;

@@ -88,6 +88,8 @@ bool coordinator_is_busy(const struct shard *s);
 void coordinator_add_vitals(const struct shard *s,
                             struct coordinator_vitals *busiest);
 
+/* Frees what replies have borrowed. Call when no effect is pending. */
+void coordinator_bury(struct shard *s);
 void coordinator_turn(struct shard *s, struct effects *fx);
 instant coordinator_wake_at(const struct shard *s);
 

@@ -493,14 +493,18 @@ static void advance(struct shard *s, struct group_queue *g, struct effects *fx)
         shard_wake_by(&s->evaluations->next, g->hold.until);
 }
 
+void script_queue_bury(struct shard *s)
+{
+    batches_free(s->evaluations->spent);
+    s->evaluations->spent = NULL;
+}
+
 void script_queue_turn(struct shard *s, struct effects *fx)
 {
     struct script_queue *e = s->evaluations;
     bool sweeps = instant_reached(s->now, e->next_sweep);
     struct group_queue **at = &e->queues, *g;
 
-    batches_free(e->spent); /* ended in earlier loop iterations */
-    e->spent = NULL;
     if (!sweeps && !instant_reached(s->now, e->next))
         return;
     e->next = INSTANT_NEVER;

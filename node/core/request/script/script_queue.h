@@ -93,6 +93,8 @@ void script_queue_deposed(struct shard *s, struct replica *r,
  * a group's oldest few, and those that wait for a lock or for their commit. */
 struct queue_waits script_queue_waits(const struct shard *s);
 
+/* Frees what replies have borrowed. Call when no effect is pending. */
+void script_queue_bury(struct shard *s);
 void script_queue_turn(struct shard *s, struct effects *fx);
 instant script_queue_wake_at(const struct shard *s);
 
