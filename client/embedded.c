@@ -30,16 +30,52 @@ struct coat_client *embedded_client_new(struct uv_loop_s *loop,
     return c;
 }
 
-static void postpone(void *time, uint64_t id UNUSED, void *request)
+duration embedded_client_take_wait(struct coat_client *c)
+{
+    const duration longest = c->longest_wait;
+
+    c->longest_wait = MS(0);
+    return longest;
+}
+
+/* A node refuses at once for a group without a leader. */
+static bool lacks_leader(const struct request *r, instant now)
+{
+    enum { ACCEPTED_MS = 500 };
+
+    return r->refusal == STATUS_UNAVAILABLE &&
+           (r->place != REQUEST_SENT ||
+            instant_since(now, r->since).ms < ACCEPTED_MS);
+}
+
+static void extend(void *client, uint64_t id, void *request)
+{
+    struct coat_client *c = client;
+    struct request *r = request;
+
+    if (r->deadline.ms >= c->extended_until.ms ||
+        lacks_leader(r, engine_now(c)))
+        return;
+    r->deadline = c->extended_until;
+    calls_set_deadline(&c->calls, id, r->deadline);
+}
+
+void embedded_client_extend(struct coat_client *c, duration left)
+{
+    c->extended_until = instant_add(engine_now(c), left);
+    calls_postpone(&c->calls, MS(0), extend, c);
+}
+
+static void abandon(void *lane, uint64_t id UNUSED, void *request)
 {
     struct request *r = request;
 
-    r->deadline = instant_add(r->deadline, *(const duration *)time);
+    r->abandoned |= r->lane == *(const unsigned *)lane;
 }
 
-void embedded_client_postpone(struct coat_client *c, duration time)
+void embedded_client_abandon(struct coat_client *c, unsigned lane)
 {
-    calls_postpone(&c->calls, time, postpone, &time);
+    calls_postpone(&c->calls, MS(0), abandon, &lane);
 }
 
 void embedded_watch_resume(struct coat_watch *watch)

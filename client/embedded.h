@@ -26,8 +26,14 @@ enum coat_status embedded_delete_range(struct coat_client *client,
  * may be before this returns. Not from a callback of the client. */
 void embedded_delete_range_cancel(struct deleting *d);
 
-/* Give each outstanding request this much more time. */
-void embedded_client_postpone(struct coat_client *c, duration time);
+/* Returns the longest time, rounded up, that a request took which was served
+ * since the last call; 0 if none was. Long polls do not count. */
+duration embedded_client_take_wait(struct coat_client *c);
+/* Leaves each outstanding request at least this much time, unless its group has
+ * no leader. */
+void embedded_client_extend(struct coat_client *c, duration left);
+/* Ends the requests of this lane when a busy node next refuses them. */
+void embedded_client_abandon(struct coat_client *c, unsigned lane);
 
 /* Like coat_watch_resume() and coat_scan_resume(), but these run the callbacks
  * immediately, so the watch or scan may have ended on return. */

@@ -297,7 +297,6 @@ UNTESTED |= {name: "see tests/system/history/test_history_space.py"
 UNTESTED["node/shell/resources/slot_meter.c"] = (
     "see tests/system/membership/test_growth.py")
 UNTESTED["client/json/document.c"] = "see test_http_json.py in tests/system"
-UNTESTED["client/embedded.c"] = "see tests/system/http_api/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \
     "see tests/system/redis_txn/test_redis_contexts.py"
 

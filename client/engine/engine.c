@@ -538,6 +538,7 @@ static void refused(struct coat_client *c, struct request *r,
         repeatable && status_retry(o->status) == RETRY_SAFE)
         verdict = VERDICT_WAIT; /* it says nothing of the earlier attempt */
     if (verdict == VERDICT_DONE || too_late_to_retry(c, r, o) ||
+        (verdict == VERDICT_WAIT && r->abandoned && !r->order.doubtful) ||
         (r->attempts >= c->settings.attempts_max &&
          !(r->takes && r->order.doubtful))) {
         engine_finish(c, r, o);
@@ -586,6 +587,9 @@ static bool answered(struct coat_client *c, struct request *r,
 {
     if (o->status != STATUS_OK && o->status != STATUS_NOT_FOUND)
         return false;
+    if (c->open && r->op != REQUEST_AWAIT)
+        c->longest_wait.ms = MAX_OF(
+            c->longest_wait.ms, instant_since(engine_now(c), r->began).ms + 1);
     if (is_early(c, r))
         engine_ready(c, r);
     else

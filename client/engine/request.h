@@ -65,6 +65,7 @@ struct request {
     bool takes;        /* see request_is_awaited() */
     bool announced;    /* the node does not count its attempt: reporter.h */
     bool counted;      /* a node has counted it */
+    bool abandoned;    /* see embedded_client_abandon() */
     uint64_t born;     /* behind this failure of the client's: fail_fast.c */
     instant since;   /* in this place; of QUEUED and SENT */
     instant moved_at; /* of SENT: its silence counts from here; link.c */

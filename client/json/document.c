@@ -188,7 +188,8 @@ static void on_content(const struct coat_reply *r, void *user)
 
     if (r->status ? !deleted : r->version == g->version)
         finish(g, r, r->status ? NULL : g->position);
-    else if (instant_reached(engine_now(g->client), g->deadline))
+    else if (instant_reached(engine_now(g->client), g->deadline) &&
+             instant_reached(engine_now(g->client), g->client->extended_until))
         finish_if_refused(g, COAT_TIMEOUT);
     else
         finish_if_refused(g, read_position(g));

@@ -285,6 +285,13 @@ static void advance(struct acquisition *a)
     const bool decides =
         a->request && (a->token || request_is_awaited(a->request));
 
+    if (a->request && !a->stopping && a->result_by < UINT64_MAX) {
+        const duration left = instant_since(
+            instant_min(a->request->deadline, c->extended_until),
+            engine_now(c));
+        if (left.ms)
+            a->result_by = MAX_OF(a->result_by, now + left.ms);
+    }
     if (c->closing || now >= a->result_by) {
         note(a, c->closing ? COAT_CANCELLED : COAT_TIMEOUT,
              c->closing ? "" : c->trouble);

@@ -129,10 +129,12 @@ static void send_text(struct exchange *x, struct http_response r,
 }
 
 /* Returns true if a large GET response must be dropped for lack of memory; the
- * client can retry. Routes without a login get a small part of the budget. */
+ * client can retry. Routes without a login get a small part of the budget.
+ * Those that carry values have waited for room at another frontend. */
 static bool must_shed(const struct exchange *x, size_t size)
 {
     return size > SERVER_PENDING_MAX && x->route && x->method == HTTP_GET &&
+           x->route->body_max <= SERVER_PENDING_MAX &&
            conn_set_pending(x->server->l->conns) >
                (route_needs_login(x->route) ? ROOM_ALL_MAX : ROOM_MANY / 2);
 }

@@ -150,14 +150,15 @@ static void on_reply(struct submission *s, const struct reply *r)
 }
 
 void claim_start(struct claim *c, struct exchange *x, struct slice key,
-                 duration timeout, void (*done)(struct claim *c, bool granted))
+                 duration timeout, bool patient,
+                 void (*done)(struct claim *c, bool granted))
 {
     const struct shard *shard = exchange_loop(x)->shard;
 
     c->done = done;
     c->session = session_of(exchange_login(x), key);
     c->submission = (struct submission){
-        .x = x, .done = on_reply,
+        .x = x, .done = on_reply, .patience = patient ? timeout : MS(0),
         .request = {.session = c->session, .internal_keyspace = true,
                     .deadline = instant_add(node_now(), timeout)}};
     if (!shard) {

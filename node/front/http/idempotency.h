@@ -45,9 +45,11 @@ struct claim {
 /* Adds a part of the request to its fingerprint. */
 void claim_add(struct claim *c, struct slice part);
 /* Registers the idempotency key in the cluster, or finds its earlier use.
- * `done` may be called before this returns. */
+ * Progress extends a `patient` timeout. `done` may be called before this
+ * returns. */
 void claim_start(struct claim *c, struct exchange *x, struct slice key,
-                 duration timeout, void (*done)(struct claim *c, bool granted));
+                 duration timeout, bool patient,
+                 void (*done)(struct claim *c, bool granted));
 /* Frees the claim's buffer, and cancels the claim if it is pending. */
 void claim_release(struct claim *c);
 

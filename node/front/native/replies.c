@@ -116,6 +116,16 @@ static void encode_reply(struct loop *l, uint32_t asked, const struct effect *e,
     translate_reply(asked, hint.read_only ? &denied : r, &hint, out);
 }
 
+/* The HTTP frontend takes its replies at once, but only to queue them again. */
+static bool has_room_for(const struct client *c, size_t size)
+{
+    enum { HTTP_SMALL = 64 << 10 };
+    const size_t all = conn_set_pending(c->native->l->conns);
+
+    return !room_is_exhausted(all, size) && memory_limit_admits(size) &&
+           !(c->pass.inherited && size > HTTP_SMALL && all > ROOM_ALL_MAX);
+}
+
 void native_reply(struct loop *l, const struct effect *e)
 {
     /* More would not fit into a frame that libraries up to 0.3 accept. */
@@ -164,8 +174,7 @@ void native_reply(struct loop *l, const struct effect *e)
         size = 0;
     }
     c->usual = MAX_OF(size, c->usual - c->usual / 8);
-    if (write || (!room_is_exhausted(conn_set_pending(l->conns), size) &&
-                  memory_limit_admits(size)))
+    if (write || has_room_for(c, size))
         out = begin_reply(c, e->reply.to.id, type,
                           size > VALUE_SMALL ? CONN_NORMAL : CONN_CONTROL);
     if (!out && size) {

@@ -2,7 +2,10 @@
 import collections
 import contextlib
 import resource
+import select
+import time
 
+import cgroups
 from cluster import Cluster, wait_until
 from harness import skip, test
 from http_api.test_http_keys import ask, refused, same
@@ -83,6 +86,26 @@ def thousands_of_parallel_http_requests_are_served():
                 refused(receive(one), 404, "NO_KEYSPACE")
         same(receive(h).status, 204)
         same(ask(h, "GET", "a?keyspace=last", 200).body, b"body")
+
+
+@test(full=True, plain="it selects on the sockets")
+def a_burst_that_is_being_served_outlasts_the_default_timeout():
+    """The node holds reads back until earlier responses have been taken, which
+    lasts 15 s here. Breaks if the later ones get 503."""
+    with Cluster(nodes=1, groups=1, options=API, start=False) as c:
+        c.nodes[1].prefix = cgroups.mock_limit(512)
+        c.start()
+        with Http(c.nodes[1]) as h:
+            ask(h, "PUT", "file", 204, bytes(8 << 20))
+        with connections(c.nodes[1], 60) as clients:
+            waiting, statuses = {h.conn.sock: h for h in clients}, []
+            for h in clients:
+                send(h, "GET", "/v1/kv/file")
+            while waiting:
+                ready, _, _ = select.select(waiting, [], [], 60)
+                statuses.append(receive(waiting.pop(ready[0])).status)
+                time.sleep(0.25)
+        same(collections.Counter(statuses), {200: 60})
 
 
 @test(full=True, plain="hundreds of TLS handshakes")

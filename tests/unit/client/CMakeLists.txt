@@ -59,7 +59,7 @@ coat_unit_tests(
   LIBS coat_program_test)
 coat_unit_tests(
   batch client election environment keyspace lock operate options session status
-  loop transact wait
+  embedded loop transact wait
   engine/engine engine/fail_fast engine/leave engine/link engine/link_silence
   engine/map_fetch engine/order engine/request engine/retry engine/routes
   engine/failover engine/fallback engine/settle engine/sleep

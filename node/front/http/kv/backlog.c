@@ -13,6 +13,7 @@ struct kv_waiter {
     struct kv_queue *queue;
     struct exchange *x;
     instant deadline;
+    bool patient;
     size_t size;                 /* bytes counted in the backlog */
     struct http_request request; /* its slices point into `text` */
     uint8_t text[];
@@ -64,7 +65,7 @@ static void discard(void *waiter)
 
 void kv_backlog_add(struct kv_backlog *b, struct kv_queue *queue,
                     struct exchange *x, const struct http_request *r,
-                    duration timeout)
+                    duration timeout, bool patient)
 {
     static const struct exchange_events events = {.cancel = discard};
     size_t size = sizeof(struct kv_waiter) + text_size(r);
@@ -76,7 +77,7 @@ void kv_backlog_add(struct kv_backlog *b, struct kv_queue *queue,
     }
     w = xmalloc(size);
     *w = (struct kv_waiter){.backlog = b, .queue = queue, .x = x, .size = size,
-                            .request = *r};
+                            .patient = patient, .request = *r};
     w->deadline = b->resuming ? b->deadline : instant_add(node_now(), timeout);
     relocate_request(&w->request, w->text);
     b->bytes += size;
@@ -100,12 +101,15 @@ void kv_backlog_resume(struct kv_queue *queue)
     free(w);
 }
 
-void kv_backlog_expire(struct kv_queue *queue, instant now, const char *why)
+void kv_backlog_expire(struct kv_queue *queue, instant now, instant until,
+                       const char *why)
 {
     struct kv_waiter *next;
 
     for (struct kv_waiter *w = TAILQ_FIRST(queue); w; w = next) {
         next = TAILQ_NEXT(w, link);
+        if (w->patient && until.ms > w->deadline.ms)
+            w->deadline = until;
         if (!instant_reached(now, w->deadline))
             continue;
         exchange_fail(w->x, STATUS_BUSY, why);

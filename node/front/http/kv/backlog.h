@@ -25,10 +25,12 @@ struct kv_backlog {
  * client disconnects. */
 void kv_backlog_add(struct kv_backlog *b, struct kv_queue *queue,
                     struct exchange *x, const struct http_request *r,
-                    duration timeout);
+                    duration timeout, bool patient);
 /* Removes the oldest request of a nonempty queue, and calls its handler. */
 void kv_backlog_resume(struct kv_queue *queue);
-/* Responds with BUSY and `why` to the requests whose deadline has passed. */
-void kv_backlog_expire(struct kv_queue *queue, instant now, const char *why);
+/* Responds with BUSY and `why` to the requests whose deadline has passed.
+ * That of a patient request is `until` at the earliest. */
+void kv_backlog_expire(struct kv_queue *queue, instant now, instant until,
+                       const char *why);
 
 #endif

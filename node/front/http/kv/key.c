@@ -17,6 +17,7 @@
 struct key_request {
     struct exchange *x; /* NULL after the HTTP client disconnects */
     struct kv_client *client;
+    unsigned lane;
     enum kv_operation operation;
     bool document, removes_key;
     const char *position; /* only while responding */
@@ -111,6 +112,7 @@ static void on_cancel(void *user)
     struct key_request *k = user;
 
     k->x = NULL;
+    embedded_client_abandon(k->client->library, k->lane);
 }
 
 /* Returns why the headers are refused, or NULL. */
@@ -259,6 +261,7 @@ static enum coat_status submit(struct key_request *k, const struct kv_query *q,
      * (ordering domain). On a shared lane, a retried write would delay other
      * writes to its key, or fail once they overtake it. */
     how.lane = k->client->last_lane = k->client->last_lane % UINT_MAX + 1;
+    k->lane = how.lane;
     if (k->document) {
         const struct document_request d = document_of(k, q, body);
         return q->number[KV_POSITION]

@@ -74,6 +74,7 @@ static void on_claimed(struct claim *c, bool granted)
     }
     w->write.request.session = c->session;
     w->write.request.deadline = c->submission.request.deadline;
+    w->write.patience = c->submission.patience;
     submission_start(&w->write);
 }
 
@@ -114,11 +115,10 @@ void kv_keyed_write(struct exchange *x, struct slice idempotency_key,
     copy.operation.key.data = copy.memory->data + OPERATION_HEADER_BYTES;
     copy.operation.value.data = copy.operation.key.data + o->key.size;
     w->write = (struct submission){.x = x, .request = copy, .done = on_written};
-    if (!q->text[KV_TIMEOUT_MS].data)
-        w->write.patience = MS((uint64_t)q->number[KV_TIMEOUT_MS]);
     claim_add(&w->claim, copy.keyspace);
     claim_add(&w->claim, blob_slice(copy.memory));
     exchange_defer(x, &events, w);
     claim_start(&w->claim, x, idempotency_key,
-                MS((uint64_t)q->number[KV_TIMEOUT_MS]), on_claimed);
+                MS((uint64_t)q->number[KV_TIMEOUT_MS]),
+                !q->text[KV_TIMEOUT_MS].data, on_claimed);
 }

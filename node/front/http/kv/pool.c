@@ -29,7 +29,7 @@ struct pooled {
     struct login_context login; /* a copy; its address has port 0 */
     size_t host_size;  /* length of "host:" in login.from */
     char keyspace[KEYSPACE_NAME_MAX + 1];
-    bool patient;
+    bool patient; /* its requests have the default timeout */
     bool deletes; /* it is only for deleting ranges */
     unsigned users, idle_ticks;
     struct kv_queue waiting;
@@ -40,7 +40,7 @@ struct pool {
     struct loop *l;
     TAILQ_HEAD(pooled_list, pooled) clients; /* most recently used first */
     unsigned count;
-    instant ticked;
+    instant progress; /* when a request that had to wait was last served */
     struct kv_backlog backlog;
     struct kv_queue waiting; /* requests that need a new client */
     uv_idle_t wakeup;        /* resumes requests outside library callbacks */
@@ -119,7 +119,6 @@ static void *make(struct loop *l)
     struct pool *pool = xcalloc(1, sizeof *pool);
 
     pool->l = l;
-    pool->ticked = node_now();
     TAILQ_INIT(&pool->clients);
     TAILQ_INIT(&pool->waiting);
     uv_idle_init(l->uv, &pool->wakeup);
@@ -127,36 +126,42 @@ static void *make(struct loop *l)
     return pool;
 }
 
-static bool waits_for_transaction(const struct pooled *c, instant now)
+/* Returns when the default timeout ends, counted from the last progress. */
+static instant patient_until(const struct pool *pool, const char *keyspace)
 {
-    const struct shard *shard = c->pool->l->shard;
+    const struct shard *shard = pool->l->shard;
+    const uint64_t ms =
+        MAX_OF(pool->progress.ms,
+               shard ? progress_reported(shard, slice_str(keyspace)).ms : 0);
 
-    return c->patient && c->users && shard &&
-           instant_since(now, progress_reported(shard, slice_str(c->keyspace)))
-                   .ms < UINT64_C(2) * PROGRESS_EVERY_MS;
+    return (instant){ms ? ms + KV_TIMEOUT_DEFAULT_MS : 0};
 }
 
-/* Suspends timeouts during long transactions, ends overdue waits, and closes
- * idle clients, at once if their login has ended. */
+/* Extends default timeouts while the node makes progress, ends overdue waits,
+ * and closes idle clients, at once if their login has ended. */
 static void tick(void *state)
 {
     struct pool *pool = state;
     const instant now = node_now();
-    const duration passed = instant_since(now, pool->ticked);
     struct pooled *next;
 
-    pool->ticked = now;
     for (struct pooled *c = TAILQ_FIRST(&pool->clients); c; c = next) {
+        const duration waited = embedded_client_take_wait(c->client.library);
+        instant until;
         next = TAILQ_NEXT(c, link);
-        if (waits_for_transaction(c, now))
-            embedded_client_postpone(c->client.library, passed);
-        kv_backlog_expire(&c->waiting, now,
+        if (waited.ms >= (TAILQ_EMPTY(&c->waiting) ? PROGRESS_EVERY_MS : 1))
+            pool->progress = now;
+        until = patient_until(pool, c->keyspace);
+        if (c->patient && c->users && !instant_reached(now, until))
+            embedded_client_extend(c->client.library,
+                                   instant_since(until, now));
+        kv_backlog_expire(&c->waiting, now, until,
                           "timed out waiting for earlier requests of this user "
                           "and host");
         if (is_unused(c) && (++c->idle_ticks > IDLE_TICKS || !c->login.who))
             discard(c);
     }
-    kv_backlog_expire(&pool->waiting, now,
+    kv_backlog_expire(&pool->waiting, now, patient_until(pool, ""),
                       "too many logins and keyspaces are in use at once");
 }
 
@@ -262,7 +267,7 @@ struct kv_client *kv_pool_acquire(struct exchange *x,
                                   struct kv_query *q)
 {
     const bool stream = operation == KV_SCAN || operation == KV_WATCH;
-    const bool patient = !stream && !q->text[KV_TIMEOUT_MS].data;
+    const bool patient = !q->text[KV_TIMEOUT_MS].data;
     const bool deletes = operation == KV_DELETE_RANGE;
     const char *keyspace = stream ? "" : kv_query_string(q, KV_KEYSPACE);
     int64_t *timeout_ms = &q->number[KV_TIMEOUT_MS];
@@ -282,7 +287,8 @@ struct kv_client *kv_pool_acquire(struct exchange *x,
     }
     queue = queue_for(pool, c, operation);
     if (queue) {
-        kv_backlog_add(&pool->backlog, queue, x, r, MS((uint64_t)*timeout_ms));
+        kv_backlog_add(&pool->backlog, queue, x, r, MS((uint64_t)*timeout_ms),
+                       patient);
         return NULL;
     }
     if (pool->backlog.resuming && operation != KV_SCAN && !deletes) {
@@ -298,6 +304,15 @@ struct kv_client *kv_pool_acquire(struct exchange *x,
     c->users++;
     c->idle_ticks = 0;
     return &c->client;
+}
+
+duration kv_pool_time_left(const struct kv_client *client)
+{
+    const struct pooled *c = CONTAINER_OF(client, struct pooled, client);
+
+    return c->patient
+               ? instant_since(patient_until(c->pool, c->keyspace), node_now())
+               : MS(0);
 }
 
 void kv_pool_release(struct kv_client *client)

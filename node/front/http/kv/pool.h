@@ -28,12 +28,14 @@ struct kv_client {
  * handler is then called again (backlog.h). The wait is deducted from the
  * timeout in `q`, except for a scan, whose timeout applies to each page.
  *
- * The default timeout of a single-key request is suspended while a long
- * transaction in its keyspace makes progress (node/core/txn/progress.h). */
+ * The default timeout counts from the node's last progress: a report
+ * (node/core/txn/progress.h), or an answer to a request that had to wait. */
 struct kv_client *kv_pool_acquire(struct exchange *x,
                                   const struct http_request *r,
                                   enum kv_operation operation,
                                   struct kv_query *q);
+/* Returns how much of the default timeout that progress has left. */
+duration kv_pool_time_left(const struct kv_client *client);
 void kv_pool_release(struct kv_client *client);
 
 #endif

@@ -16,7 +16,6 @@ enum {
     LOCKS = KV_LOCK | KV_RENEW | KV_UNLOCK,
     ANY_RANGE = RANGE | KV_DELETE_RANGE,
     ANY = ONE_KEY | ANY_RANGE | LOCKS | KV_TXN,
-    TIMEOUT_DEFAULT_MS = 10000,
     NAME_SHOWN_MAX = 40,
 };
 
@@ -165,7 +164,7 @@ bool kv_query_parse(const struct http_request *r, enum kv_operation operation,
 {
     struct slice rest = r->query, key = r->raw_path, id = {0};
 
-    *q = (struct kv_query){.number[KV_TIMEOUT_MS] = TIMEOUT_DEFAULT_MS};
+    *q = (struct kv_query){.number[KV_TIMEOUT_MS] = KV_TIMEOUT_DEFAULT_MS};
     if (operation == KV_WATCH)
         (void)http_field(r, "last-event-id", &id);
     /* Reserve all the space now, so that slices into the buffer stay valid.

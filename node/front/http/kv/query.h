@@ -4,6 +4,8 @@
 
 #include "rpc/text/http.h"
 
+enum { KV_TIMEOUT_DEFAULT_MS = 10000 };
+
 enum kv_parameter {
     KV_KEYSPACE, KV_TIMEOUT_MS, KV_KEY, KV_TTL_MS, KV_KEEP_TTL, KV_INCR,
     KV_PREFIX, KV_BEGIN, KV_END, KV_MATCH, KV_LIMIT, KV_REVERSE, KV_KEYS_ONLY,

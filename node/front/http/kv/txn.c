@@ -20,6 +20,7 @@ enum { ITEMS_MAX = 16 * TRANSACT_OPERATIONS_MAX };
 struct txn_request {
     struct exchange *x; /* NULL after the HTTP client disconnects */
     struct kv_client *client;
+    unsigned lane;
 };
 
 /* ---- the request ---- */
@@ -297,6 +298,7 @@ static void on_cancel(void *user)
     struct txn_request *k = user;
 
     k->x = NULL;
+    embedded_client_abandon(k->client->library, k->lane);
 }
 
 static void start(struct exchange *x, const struct http_request *r,
@@ -311,8 +313,8 @@ static void start(struct exchange *x, const struct http_request *r,
     if (!client)
         return;
     k = xmalloc(sizeof *k);
-    *k = (struct txn_request){x, client};
     how.lane = client->last_lane = client->last_lane % UINT_MAX + 1;
+    *k = (struct txn_request){x, client, how.lane};
     refusal.status = coat_transact(client->library, t, &how, on_reply, k);
     refusal.detail = coat_client_refusal(client->library);
     if (refusal.status)

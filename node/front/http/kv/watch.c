@@ -197,8 +197,12 @@ static void on_timer(uv_timer_t *timer)
 {
     struct watch_stream *s = timer->data;
     bool in_doubt = embedded_watch_is_in_doubt(s->watch);
+    const bool is_late = !s->begun && (!s->resumed || in_doubt);
+    const duration left = is_late ? kv_pool_time_left(s->client) : MS(0);
 
-    if (!s->begun && (!s->resumed || in_doubt)) {
+    if (left.ms) {
+        uv_timer_start(timer, on_timer, left.ms, 0);
+    } else if (is_late) {
         coat_watch_stop(s->watch);
         on_end(COAT_UNAVAILABLE, "not every group could be watched in time", s);
     } else if (!s->begun ||

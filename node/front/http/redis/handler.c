@@ -317,7 +317,7 @@ static void run_keyed(struct jobs *all, struct exchange *x,
     claim_add(&k->claim, slice_str(q->keyspace[0] ? q->keyspace : "default"));
     claim_add(&k->claim, buf_slice(&q->resp));
     exchange_defer(x, &events, k);
-    claim_start(&k->claim, x, key, MS(CLAIM_MS), on_claimed);
+    claim_start(&k->claim, x, key, MS(CLAIM_MS), true, on_claimed);
 }
 
 void upstash_handle(struct exchange *x, const struct http_request *r)
