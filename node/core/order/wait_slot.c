@@ -9,6 +9,7 @@
 #include "node/core/order/admission.h"
 #include "node/core/order/deferred.h"
 #include "node/core/order/recount.h"
+#include "node/core/request/forward/forwarding.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/participant.h"
@@ -25,6 +26,8 @@ enum {
     HOPS_MAX = 4,       /* slot handovers followed; usually 1 or 2 */
     REVIEW_MS = 100,    /* how often the lines are searched for timeouts */
     REMEMBER_MS = 10000, /* an idle connection keeps its account this long */
+    ABANDONED_KEPT = 4,
+    ABANDONED_MS = 2000,
 };
 
 /* The outcome for a connection's latest request in one pass over the queue. If
@@ -40,6 +43,7 @@ struct lane {
     enum lane_state state; /* valid during wait_slot_turn() */
     /* While its first request waits for admission, all of them are here. */
     struct deferred_queue queue;
+    bool is_abandoned, yields; /* until `queue` is empty */
     struct lane *left, *right; /* in its line's heap */
     /* Its account in the line of `group`, or zeros. */
     struct lane *next_account;
@@ -182,7 +186,9 @@ static struct lane *heap_merge(struct lane *a, struct lane *b)
     struct lane *root, **at = &root;
 
     while (a && b) {
-        const bool a_first = a->finish == b->finish || PLANTED(WRITES_UNCHARGED)
+        const bool a_first = a->yields != b->yields ? b->yields
+                             : a->finish == b->finish ||
+                                     PLANTED(WRITES_UNCHARGED)
                                  ? a->arrival < b->arrival
                                  : a->finish < b->finish;
         struct lane *top = a_first ? a : b;
@@ -256,8 +262,10 @@ static void wait_in_line(struct shard *s, struct held *h)
     deferred_push(&h->lane->queue, &h->request);
     s->waiting->counts.waiting++;
     s->waiting->bytes_in_line += h->request.bytes;
-    if (h->lane->queue.n == 1)
-        line_up(s, h->lane);
+    if (h->lane->queue.n > 1)
+        return;
+    h->lane->is_abandoned = h->lane->yields = false;
+    line_up(s, h->lane);
 }
 
 static bool needs_line(struct shard *s, const struct routed *q, bool has_turn)
@@ -281,6 +289,16 @@ void wait_slot_charge(struct shard *s, struct origin from, uint32_t group,
     l->used = s->now;
     lane_leave(w, l);
     shard_wake_by(&w->next, instant_add(s->now, MS(REMEMBER_MS)));
+}
+
+void wait_slot_forget(struct shard *s, uint64_t conn, uint32_t sender)
+{
+    struct lane *l =
+        lane_find(s->waiting, (struct origin){.conn = conn, .tag = sender});
+
+    if (l)
+        l->is_abandoned = true;
+    forwarding_forget_writes(s, conn, sender);
 }
 
 struct queue_waits wait_slot_counts(const struct shard *s)
@@ -548,15 +566,16 @@ static void settle(struct shard *s, struct deferred_request *x,
 }
 
 /* Decides on the requests of `l`, which has left its line, until one needs a
- * new place. With LANE_REFUSED, it refuses them all. */
+ * new place. With LANE_REFUSED, it refuses them all; `cancels` is for the
+ * first. */
 static void leave_line(struct shard *s, struct lane *l, enum lane_state state,
-                       struct effects *fx)
+                       bool cancels, struct effects *fx)
 {
     struct wait_slot *w = s->waiting;
     struct deferred_request *x;
 
     l->state = state;
-    while ((x = l->queue.head)) {
+    for (; (x = l->queue.head); cancels = false) {
         x->until =
             instant_min(x->q.deadline, instant_add(s->now, MS(WAITING_MS)));
         if ((state = decide(s, x)) == LANE_IN_LINE) {
@@ -568,7 +587,10 @@ static void leave_line(struct shard *s, struct lane *l, enum lane_state state,
         w->counts.requests++;
         w->counts.waited_ms += instant_since(s->now, held_of(x)->since).ms;
         w->bytes_in_line -= x->bytes;
-        if (l->state == LANE_REFUSED && instant_reached(s->now, x->q.deadline))
+        if (cancels)
+            release(s, x, STATUS_CANCELLED, fx);
+        else if (l->state == LANE_REFUSED &&
+                 instant_reached(s->now, x->q.deadline))
             release(s, x, STATUS_TIMEOUT, fx);
         else
             settle(s, x, state, fx);
@@ -582,7 +604,7 @@ static void admit_from(struct shard *s, struct line *line, struct effects *fx)
         line->n--;
         held_of(l->queue.head)->has_turn = true;
         progress_report_entry(s, held_of(l->queue.head)->since);
-        leave_line(s, l, LANE_FREE, fx);
+        leave_line(s, l, LANE_FREE, false, fx);
     }
 }
 
@@ -592,14 +614,22 @@ static void review(struct shard *s, struct line *line, struct effects *fx)
 {
     struct lane *rest = line->first;
     uint64_t oldest = UINT64_MAX;
+    unsigned abandoned = 0;
 
+    for (struct lane *l = s->waiting->accounts; l; l = l->next_account)
+        abandoned += l->is_abandoned && l->queue.n && l->group == line->group;
     for (line->first = NULL; rest;) {
         struct lane *l = heap_pop(&rest);
-        if (instant_reached(s->now, l->queue.head->q.deadline) ||
+        const instant since = held_of(l->queue.head)->since;
+        bool cancels;
+        l->yields = l->is_abandoned && abandoned > ABANDONED_KEPT;
+        cancels = l->yields && instant_since(s->now, since).ms >= ABANDONED_MS;
+        abandoned -= cancels;
+        if (cancels || instant_reached(s->now, l->queue.head->q.deadline) ||
             deferred_is_orphan(s, l->queue.head) ||
             proposed_writes_is_gone(s, l->from.conn)) {
             line->n--;
-            leave_line(s, l, LANE_REFUSED, fx);
+            leave_line(s, l, LANE_REFUSED, cancels, fx);
             continue;
         }
         place(s, line, l);

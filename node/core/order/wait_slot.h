@@ -21,7 +21,11 @@
  * A connection whose first request waits for admission leaves that queue for
  * its group's LINE. There, connections take turns, and each is charged what its
  * writes cost. A write waits in line until its deadline, and then gets TIMEOUT.
- * Its connection keeps its place for the retry. */
+ * Its connection keeps its place for the retry.
+ *
+ * A client that has stopped sending may have left. While a line has more than
+ * four of those, they go last, and lose their place after waiting two seconds.
+ * The first request of such a connection then gets CANCELLED. */
 #ifndef NODE_CORE_ORDER_WAIT_SLOT_H
 #define NODE_CORE_ORDER_WAIT_SLOT_H
 
@@ -52,6 +56,10 @@ bool wait_slot_has(const struct shard *s, uint32_t group, uint32_t keyspace);
 /* Records the cost of an applied write of the connection `from`. */
 void wait_slot_charge(struct shard *s, struct origin from, uint32_t group,
                       uint64_t cost_us);
+/* Notes that a client may have left, also where its writes were forwarded.
+ * `sender` is 0 for a frontend's connection. To avoid a gap, do not call this
+ * if a later write may run elsewhere, and send none after CANCELLED. */
+void wait_slot_forget(struct shard *s, uint64_t conn, uint32_t sender);
 struct queue_waits wait_slot_counts(const struct shard *s);
 
 /* Schedules a recheck of the waiting requests. */

@@ -47,7 +47,9 @@ enum item_type {
     ITEM_SERVED_ASK, /* standby/startup_wait.h */
     ITEM_SERVED,
     ITEM_SLOT_MAP_READ, /* empty; from 0.5.0, and ignored */
-    ITEM_FORGET, /* u32 sender, as in FORWARD: its client has left */
+    /* u32 sender, as in FORWARD: its client has left. That cancels its reads,
+     * or its writes if u8 1 follows. */
+    ITEM_FORGET,
 };
 
 enum { ITEM_HEADER_BYTES = 8 };

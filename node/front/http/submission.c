@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/order/wait_slot.h"
 #include "node/core/txn/progress.h"
 #include "node/front/http/server.h"
 #include "node/shell/post.h"
@@ -38,6 +39,7 @@ static void finish(struct submission *s, struct reply r)
 {
     if (s->lost && !identity_is_decided(r.status, r.clock))
         r = (struct reply){.status = STATUS_UNKNOWN};
+    s->waiting = true; /* no attempt is left to drop */
     submission_cancel(s);
     s->done(s, &r);
 }
@@ -45,9 +47,12 @@ static void finish(struct submission *s, struct reply r)
 static void extend_deadline(struct submission *s)
 {
     const struct shard *shard = exchange_loop(s->x)->shard;
-    instant end =
-        instant_add(progress_reported(shard, s->request.keyspace), s->patience);
+    instant end;
 
+    if (!shard || !s->patience.ms)
+        return;
+    end =
+        instant_add(progress_reported(shard, s->request.keyspace), s->patience);
     if (end.ms > s->request.deadline.ms)
         s->request.deadline = end;
 }
@@ -64,8 +69,7 @@ static void take_reply(struct submission *s, struct reply r)
                    "ones have expired";
         final = true;
     }
-    if ((r.status == STATUS_BUSY || r.status == STATUS_TIMEOUT) &&
-        s->patience.ms)
+    if (r.status != STATUS_UNAVAILABLE)
         extend_deadline(s);
     if (final || exchange_loop(s->x)->closing)
         finish(s, r);
@@ -119,6 +123,7 @@ void submission_start(struct submission *s)
     s->place = all->free;
     all->free = all->places[s->place - 1].next_free;
     all->places[s->place - 1].submission = s;
+    extend_deadline(s);
     attempt(s);
 }
 
@@ -129,6 +134,9 @@ void submission_cancel(struct submission *s)
     if (!s->place)
         return;
     all = &s->x->server->submissions;
+    if (!s->waiting && exchange_loop(s->x)->shard)
+        wait_slot_forget(exchange_loop(s->x)->shard, conn_of(all, s->place - 1),
+                         0);
     all->places[s->place - 1].submission = NULL;
     all->places[s->place - 1].next_free = all->free;
     all->free = s->place;

@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/order/wait_slot.h"
 #include "node/core/request/read/read_queue.h"
 #include "node/front/audit.h"
 #include "node/front/limits/limiter.h"
@@ -154,6 +155,8 @@ static void on_data(struct client *c, const struct frame_header *h,
 
     if (st == STATUS_OK && native_is_copy(c, q))
         return;
+    c->writes =
+        (c->under_way ? c->writes : 0) + operation_is_write(q->operation.op);
     c->under_way++;
     c->waits += q->operation.op == OP_AWAIT;
     native_outcome_begin(c, q);
@@ -478,6 +481,14 @@ static void on_large(struct conn *conn, const struct frame_header *h)
                 VALUE_LIMIT_EXCEEDED);
 }
 
+/* Of several writes, a later one may run in another group, so none is dropped.
+ * They end at their deadlines. */
+static void forget_write(const struct client *c)
+{
+    if (c->native->l->shard && c->under_way && c->writes == 1)
+        wait_slot_forget(c->native->l->shard, native_number(c), 0);
+}
+
 /* It has shut down its writing side, or is gone: writing will tell. Watches
  * have no last answer that could be waited for. */
 static void on_end(struct conn *conn)
@@ -489,6 +500,8 @@ static void on_end(struct conn *conn)
                      true);
     c->watches = 0;
     c->ending = true;
+    if (!c->dismissed)
+        forget_write(c);
     native_end_if_answered(c);
 }
 
@@ -517,6 +530,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
         watch_cancel(d->l, (struct origin){.conn = native_number(c)}, true);
     if (d->l->shard && c->under_way)
         read_queue_forget(d->l->shard, native_number(c), 0);
+    forget_write(c);
     c->silence = (struct room_ending){0};
     relay_forget(c);
     native_clear_reserved(c);

@@ -40,6 +40,7 @@ struct client {
     uint32_t next_free;  /* next free entry's index + 1 */
     uint32_t under_way;
     uint32_t waits;      /* those of under_way that only wait for a key */
+    uint32_t writes;     /* sent since under_way was last 0 */
     instant wakes_until; /* until then, an expired wait is woken (auth.c) */
     uint32_t watches;    /* open watches; not counted in under_way */
     /* Pending requests to the node itself, such as STATUS; not counted in

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "node/core/order/wait_slot.h"
 #include "node/core/request/read/read_queue.h"
 #include "node/shell/resources/memory/memory_limit.h"
 #include "proto/call/calls.h"
@@ -283,12 +284,40 @@ bool redis_wants_turn(const struct loop *l)
     return false;
 }
 
+/* Returns true if the client has unanswered writes, and all wait in one chain.
+ * If one of those is dropped, the group executes none after it. */
+static bool writes_are_droppable(const struct redis_client *c)
+{
+    const struct write_chain *chain = NULL;
+    const struct redis_cmd *cmd;
+
+    TAILQ_FOREACH(cmd, &c->cmds, next) {
+        if (cmd->is_read ||
+            (cmd->state == CMD_DONE && (!chain || !cmd->effect)))
+            continue;
+        if (cmd->part_of || !cmd->write.chain || cmd->write.lost ||
+            (chain && chain != cmd->write.chain))
+            return false;
+        chain = cmd->write.chain;
+    }
+    return chain;
+}
+
+static uint64_t origin_of(const struct redis_client *c)
+{
+    return origin_conn(c->generation, c->place, FRONTEND_REDIS);
+}
+
+void redis_forget_writes(const struct redis_client *c)
+{
+    if (c->door->l->shard && writes_are_droppable(c))
+        wait_slot_forget(c->door->l->shard, origin_of(c), 0);
+}
+
 static void cancel_reads(const struct redis_client *c)
 {
     if (c->door->l->shard && c->count)
-        read_queue_forget(c->door->l->shard,
-                          origin_conn(c->generation, c->place, FRONTEND_REDIS),
-                          0);
+        read_queue_forget(c->door->l->shard, origin_of(c), 0);
 }
 
 void redis_forget_held(struct redis_client *c)
@@ -297,6 +326,7 @@ void redis_forget_held(struct redis_client *c)
     struct redis_held *x;
 
     cancel_reads(c);
+    redis_forget_writes(c);
     e.read.status = STATUS_CANCELLED;
     while ((x = STAILQ_FIRST(&c->held))) {
         e.read.token = x->effect.read.token;
@@ -350,6 +380,14 @@ static bool has_stopped_reading(const struct redis_client *c)
     return c->door->l->ticks - c->taking.moved >= STARVING_TICKS;
 }
 
+/* An ordered connection reads nothing while a request is in flight, not even
+ * the end of its input. */
+static bool may_have_left(const struct redis_client *c)
+{
+    return (c->ending || (c->stalled && c->pipeline.ordered)) &&
+           conn_peer_has_ended(c->conn);
+}
+
 void redis_tick(struct loop *l)
 {
     struct redis *d = redis_of(l);
@@ -371,6 +409,8 @@ void redis_tick(struct loop *l)
         if (c->ending && c->count &&
             room_is_abandoned(&c->silence, conn_sent(c->conn), &silent))
             cancel_reads(c);
+        if (c->count && may_have_left(c))
+            redis_forget_writes(c);
         own += conn_pending(c->conn);
         if (!room_is_stuck(&c->taking, l->ticks, conn_sent(c->conn),
                            conn_pending(c->conn), all) &&

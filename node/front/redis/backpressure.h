@@ -50,6 +50,8 @@ struct redis_cmd *redis_first_without_room(const struct redis_client *c);
 void redis_room_init(struct redis_client *c);
 /* Cancels the delayed reads of a disconnected client. */
 void redis_forget_held(struct redis_client *c);
+/* The client has stopped sending, so a backlog may drop its waiting writes. */
+void redis_forget_writes(const struct redis_client *c);
 
 /* The seconds after which this process closes idle connections; 0 is never. Any
  * thread. */

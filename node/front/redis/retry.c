@@ -757,7 +757,12 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
     struct redis_write *w = redis_write_of(cmd, part);
     struct write_chain *chain = w ? w->chain : NULL;
     bool resumes = false;
+    /* Its client has left (core/order/wait_slot.h). No later write may run. */
+    const bool dropped = chain && r->status == STATUS_CANCELLED;
+    const bool ends = dropped && (c->chains.in_flight > 1 || c->retrying);
 
+    if (dropped && c->pipeline.ordered)
+        c->pipeline.refuse_until = UINT64_MAX;
     if (lacked_room(cmd, r) && !(chain && chain->broken))
         c->progress = node_now();
     if (chain) {
@@ -765,6 +770,8 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
         resumes = write_chains_remove(&c->chains, chain, w->by, &w->id, r);
     }
     handle_result(cmd, part, r);
+    if (ends)
+        conn_finish(c->conn, STATUS_CLOSED, "its writes were dropped");
     if (resumes && c->retrying) {
         c->resumes = c->door->resumes = true;
         redis_hurry(c->door);

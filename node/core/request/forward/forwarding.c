@@ -3,6 +3,7 @@
 
 #include "node/core/budget.h"
 #include "node/core/order/admission.h"
+#include "node/core/order/wait_slot.h"
 #include "node/core/request/forward/forward_term.h"
 #include "node/core/request/read/read_queue.h"
 #include "node/core/request/replies.h"
@@ -167,7 +168,12 @@ void forwarding_send(struct shard *s, const struct routed *q,
     forward_encode(peers_out(p, CHANNEL_BULK), &f);
 }
 
-void forwarding_forget(struct shard *s, uint64_t conn, uint32_t sender)
+static bool may_be_metered(enum op op)
+{
+    return op == OP_CALL || op == OP_EXEC;
+}
+
+static void forget(struct shard *s, uint64_t conn, uint32_t sender, bool writes)
 {
     const struct peer *told = NULL;
 
@@ -179,25 +185,42 @@ void forwarding_forget(struct shard *s, uint64_t conn, uint32_t sender)
         struct buf *out;
         size_t begun;
         if (!w->used || w->from.conn != conn ||
-            origin_sender(w->from) != sender)
+            origin_sender(w->from) != sender ||
+            !(writes ? may_be_metered(w->op) : w->cancellable))
             continue;
-        w->forgotten = w->cancellable;
+        w->forgotten = true;
         p = peers_with(s, w->node, w->group);
-        if (!w->forgotten || !p || p == told || !p->up[CHANNEL_BULK])
+        if (!p || p == told || !p->up[CHANNEL_BULK])
             continue;
         told = p;
         out = peers_out(p, CHANNEL_BULK); /* behind the requests */
         begun = item_begin(out, ITEM_FORGET);
         buf_u32(out, sender_of(w->from));
+        if (writes)
+            buf_u8(out, 1);
         item_end(out, begun);
     }
 }
 
+void forwarding_forget(struct shard *s, uint64_t conn, uint32_t sender)
+{
+    forget(s, conn, sender, false);
+}
+
+void forwarding_forget_writes(struct shard *s, uint64_t conn, uint32_t sender)
+{
+    if (s->map->level >= LEVEL_OF_DROPPED_WRITES)
+        forget(s, conn, sender, true);
+}
+
 bool forwarding_on_forget(struct shard *s, struct peer *p, struct slice body)
 {
-    if (body.size != sizeof(uint32_t))
+    if (body.size == sizeof(uint32_t))
+        read_queue_forget(s, peers_origin(p), get_u32(body.data));
+    else if (body.size == sizeof(uint32_t) + 1)
+        wait_slot_forget(s, peers_origin(p), get_u32(body.data));
+    else
         return false;
-    read_queue_forget(s, peers_origin(p), get_u32(body.data));
     return true;
 }
 
@@ -248,8 +271,10 @@ bool forwarding_on_reply(struct shard *s, struct peer *p, struct slice body,
     ended(s, &w);
     if (w.node != p->node)
         r = (struct reply){.status = STATUS_UNKNOWN}; /* not whom we asked */
-    if (r.status == STATUS_BUSY && w.forgotten && !r.clock)
+    if (r.status == STATUS_BUSY && w.forgotten && w.cancellable && !r.clock)
         r.status = read_queue_cancel_status(w.from);
+    if (r.status == STATUS_CANCELLED && !w.forgotten && may_be_metered(w.op))
+        r.status = STATUS_BUSY; /* another client has the same `sender` */
     if (r.status == STATUS_NO_KEYSPACE && w.group)
         r.status = replies_no_keyspace(s, w.from.conn, w.keyspace);
     if (!w.for_view)

@@ -24,6 +24,8 @@ bool forwarding_on_reply(struct shard *s, struct peer *p, struct slice body,
 /* Tells the leaders that have reads or scripts of this client that it has left
  * (read_queue_forget()). They still answer each request. */
 void forwarding_forget(struct shard *s, uint64_t conn, uint32_t sender);
+/* The same for its writes that may wait in a line (wait_slot_forget()). */
+void forwarding_forget_writes(struct shard *s, uint64_t conn, uint32_t sender);
 /* Handles ITEM_FORGET. Returns false if it is malformed. */
 bool forwarding_on_forget(struct shard *s, struct peer *p, struct slice body);
 

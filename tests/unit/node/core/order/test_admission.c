@@ -151,6 +151,74 @@ CROSSING_TEST(a_write_waits_for_a_lock_while_the_lines_are_full)
     assert_string_equal(text_of(x), "2");
 }
 
+static void leave(struct sim_node *n, unsigned conn)
+{
+    wait_slot_forget(n->loops[0].shard,
+                     UINT64_C(1) << 32 | (FIRST_PLACE + conn), 0);
+}
+
+/* Breaks if they stay in line, if a later write of theirs runs, or if a client
+ * that is still there loses its place. */
+CROSSING_TEST(a_backlog_drops_the_writes_of_clients_that_have_left)
+{
+    enum { STAYING = 9 };
+    struct told *first[CLIENTS], *second[CLIENTS] = {};
+    unsigned dropped = 0;
+
+    make_expensive();
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        first[i] = report(&sim.c.nodes[i % 3], i);
+        if (i >= STAYING)
+            second[i] = ask(&sim.c.nodes[i % 3], i, on_key(OP_INCR, Y), 0);
+        trial_run(&sim, i < STAYING ? 10 : 0);
+    }
+    for (unsigned i = STAYING; i < CLIENTS; i++)
+        leave(&sim.c.nodes[i % 3], i);
+    trial_run(&sim, 2200);
+    assert_in_range(counts().waiting, 1, STAYING + 2 * 4);
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        text_of(first[i]);
+        if (first[i]->r.status != STATUS_CANCELLED)
+            continue;
+        dropped++;
+        assert_true(i >= STAYING);
+        assert_string_equal(text_of(second[i]), "!BUSY");
+    }
+    assert_int_equal(dropped, CLIENTS - STAYING - 4);
+}
+
+/* Breaks if an overload outlasts its cause until they are dropped. */
+CROSSING_TEST(a_client_that_stays_passes_those_that_have_left)
+{
+    struct told *x;
+
+    make_expensive();
+    sim.c.o.step_ns /= 5;
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        report(leader_of(Y), i);
+        leave(leader_of(Y), i);
+    }
+    x = report(leader_of(Y), OTHER);
+    assert_string_equal(text_of(x), "[3 50]");
+}
+
+/* Breaks if a client that sends and closes loses what waits only for itself. */
+CROSSING_TEST(without_a_backlog_they_are_executed)
+{
+    struct told *x[3];
+
+    make_expensive();
+    for (unsigned i = 0; i < ARRAY_LEN(x); i++)
+        x[i] = report(leader_of(Y), 0);
+    leave(leader_of(Y), 0);
+    trial_run(&sim, 2200);
+    assert_int_equal(counts().waiting, 1);
+    for (unsigned i = 0; i < ARRAY_LEN(x); i++) {
+        text_of(x[i]);
+        assert_int_equal(x[i]->r.status, STATUS_OK);
+    }
+}
+
 CROSSING_TEST(writes_from_a_node_that_has_left_are_dropped)
 {
     struct sim_node *n = trial_other(&sim, leader_of(Y));
