@@ -1,10 +1,12 @@
 """overload.py - up to ten times the capacity in an open loop, beside Valkey.
 
 Each server's capacity is its rate in a closed loop. A multiple of that is then
-offered for a short time, and a row lasts until all of it is answered. Prints a
-Markdown table, and fails if Coatcheck had an error, a closed connection, a
+offered for a short time, and a row lasts until all of it is answered or, with
+--patience, given up. A calm load follows, to see when latency is normal. Prints
+a Markdown table, and fails if Coatcheck had an error, a closed connection, a
 missing reply or an election."""
 import contextlib
+import json
 import os
 import re
 import subprocess
@@ -23,6 +25,8 @@ KEYS = 10_000
 NUMBER = "#" * 12  # open_load.c makes it a random one
 VALUE = "x" * 32
 CALM_SHARE, CALM_SECONDS = 0.1, 0.5  # the load for normal latency
+WARM_SECONDS = 0.3  # library clients connect at their first request
+PORTS = "redis", "library", "http"
 
 
 class Load(NamedTuple):
@@ -54,6 +58,8 @@ class Phase(NamedTuple):
     p999_ms: float
     get_ms: float  # the longest waits of the bystanders
     set_ms: float
+    given_up: float
+    slow_seconds: float  # until most requests were no longer slow
 
 
 class Row(NamedTuple):
@@ -73,18 +79,40 @@ def fill(side: Side) -> None:
     side.write_keys([b"key:"], KEYS, VALUE.encode())
     with side.connection() as r:
         sizes = r.pipeline([
-            ["RPUSH", "list", *range(20_000)],
+            ["SET", "other", 1], ["RPUSH", "list", *range(20_000)],
             ["ZADD", "{z}from", *(i // 2 for i in range(4000))]])
-        cluster.expect(sizes == [20_000, 2000], f"loading: {sizes}")
+        cluster.expect(sizes == ["OK", 20_000, 2000], f"loading: {sizes}")
 
 
-def run(o: Namespace, side: Side, load: Load, *phases: float) -> list[Phase]:
+def http_request(load: Load) -> bytes:
+    """GET and SET use the API for keys, and other commands /redis."""
+    words = [list(map(str, command)) for command in load.commands]
+    match words:
+        case [["GET", key]]:
+            line, body = f"GET /v1/kv/{key}", ""
+        case [["SET", key, body]]:
+            line = f"PUT /v1/kv/{key}"
+        case [command]:
+            line, body = "POST /redis", json.dumps(command)
+        case _:
+            line, body = "POST /redis/multi-exec", json.dumps(words[1:-1])
+    return (f"{line} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+            f"Content-Length: {len(body)}\r\n\r\n{body}").encode()
+
+
+def run(o: Namespace, side: Side, port: str, load: Load, *phases: float,
+        flags: tuple = ()) -> list[Phase]:
     """`phases` are pairs of a rate and seconds."""
+    number, request = side.port, b"".join(map(encode, load.commands))
+    if isinstance(side, Ours) and port != "redis":
+        node = side.cluster.nodes[1]
+        number = node.http_port if port == "http" else node.port
+        request = http_request(load) if port == "http" else request
+        flags = f"--{port}", *flags
     lines = subprocess.check_output(
-        [o.loader, *map(str, (side.port, o.clients, load.depth, KEYS,
+        [o.loader, *map(str, (*flags, number, o.clients, load.depth, KEYS,
                               len(load.commands), *phases))],
-        input=b"".join(map(encode, load.commands)),
-        preexec_fn=cluster.die_with_parent).splitlines()
+        input=request, preexec_fn=cluster.die_with_parent).splitlines()
     return [Phase(*map(float, line.split())) for line in lines]
 
 
@@ -107,33 +135,50 @@ def peak_mib(side: Side) -> int:
     return max(map(int, peaks)) >> 10
 
 
-def measure(o: Namespace, side: Side, name: str) -> tuple[list[list[str]], int]:
+def recovery(o: Namespace, after: Phase | None) -> str:
+    if not after or after.slow_seconds >= o.recovery:
+        return f"over {o.recovery:g}"
+    return f"{after.slow_seconds:.1f}"
+
+
+def measure(o: Namespace, side: Side, port: str,
+            name: str) -> tuple[list[list[str]], int]:
     """Returns the lines of the table, and the number of faults."""
     load, rows = LOADS[name], {}
-    closed = run(o, side, load, 0, 0.3, 0, o.duration * 1.5)[-1]
+    closed = run(o, side, port, load, 0, WARM_SECONDS,
+                 0, min(o.duration, 1) * 1.5)[-1]
     capacity = closed.rate
     cluster.expect(capacity and not closed.missing,
                    f"{name}: {side.name} does not answer: {closed}")
-    calm = capacity * CALM_SHARE, CALM_SECONDS
-    normal, = run(o, side, load, *calm)
+    calm = capacity * CALM_SHARE
+    normal = run(o, side, port, load, 0, WARM_SECONDS, calm, CALM_SECONDS)[-1]
     for multiple in o.multiples:
         before, _ = terms(side), peak_mib(side)
-        burst, *after = run(o, side, load, capacity * multiple, o.duration,
-                            *calm)
+        _, burst, *after = run(
+            o, side, port, load, calm, WARM_SECONDS, capacity * multiple,
+            o.duration, calm, o.recovery,
+            flags=("--slow", 2 * normal.p99_ms, "--patience", o.patience))
         rows[multiple] = Row(burst, after[0] if after else None,
                              terms(side) - before, peak_mib(side))
-        print(name, side.name, multiple, burst, file=sys.stderr, flush=True)
+        print(name, side.name, port, multiple, burst, file=sys.stderr,
+              flush=True)
     peak = max(capacity, *(row.burst.rate for row in rows.values()))
     return [[
-        name, side.name, f"{capacity:,.0f}",
+        name, side.name, port, f"{capacity:,.0f}",
         f"{multiple:g} ({row.burst.offered / capacity:.1f})",
         f"{row.burst.rate:,.0f} ({row.burst.rate / peak:.0%})",
+        f"{row.burst.given_up:,.0f}",
         *map(str, row.faults), str(row.peak_mib), f"{row.burst.p99_ms:,.0f}",
         f"{row.burst.get_ms:,.0f}; {row.burst.set_ms:,.0f}",
-        (f"{row.after.p99_ms:.1f}" if row.after else "never") +
-        f" ({normal.p99_ms:.1f})",
+        f"{recovery(o, row.after)} ({normal.p99_ms:.1f})",
     ] for multiple, row in rows.items()], \
         sum(sum(row.faults) for row in rows.values())
+
+
+def ports_for(o: Namespace, side: Side, name: str) -> list[str]:
+    """The library has no MULTI."""
+    return [port for port in o.ports if port == "redis" or (
+        isinstance(side, Ours) and (port, name) != ("library", "transactions"))]
 
 
 def options() -> Namespace:
@@ -144,6 +189,13 @@ def options() -> Namespace:
                    default=[1, 2, 5, 10], help="of the capacity (1 2 5 10)")
     p.add_argument("--duration", type=common.positive(float), default=0.8,
                    help="seconds for which each is offered (0.8)")
+    p.add_argument("--ports", nargs="+", choices=PORTS, default=["redis"],
+                   help="how clients reach Coatcheck (redis)")
+    p.add_argument("--patience", type=common.positive(float), default=0,
+                   help="seconds after which a client closes its connection, "
+                   "and returns with a new one (never)")
+    p.add_argument("--recovery", type=common.positive(float), default=1.5,
+                   help="seconds of calm load after each backlog (1.5)")
     p.add_argument("--clients", type=common.positive(int), default=200,
                    help="connections, all to one node (200)")
     p.add_argument("--memory-mib", type=common.positive(int),
@@ -160,7 +212,8 @@ def main() -> int:
     common.begin(o)
     table, faults = [], 0
     with contextlib.ExitStack() as stack:
-        sides: list[Side] = [Ours(o, stack, *build) for build in builds(o)]
+        api = ("--http-api",) if "http" in o.ports else ()
+        sides: list[Side] = [Ours(o, stack, *build, api) for build in builds(o)]
         cluster.setup(o.build)
         if not o.no_peer:
             o.peer = o.peer or peer_program(os.path.abspath(o.build))
@@ -171,15 +224,17 @@ def main() -> int:
             fill(side)
         for name in o.only:
             for side in sides:
-                lines, count = measure(o, side, name)
-                table += lines
-                faults += count * side.name.startswith("Coatcheck")
+                for port in ports_for(o, side, name):
+                    lines, count = measure(o, side, port, name)
+                    table += lines
+                    faults += count * side.name.startswith("Coatcheck")
     print()
     common.print_table(
-        ["Load", "Server", "Capacity per second", "Multiple (really offered)",
-         "Completed per second (of the peak)", "Errors", "Closed", "Elections",
-         "Peak MiB", "p99, ms", "Bystander's longest GET; SET, ms",
-         "p99 a second later (normal), ms"], table)
+        ["Load", "Server", "Port", "Capacity per second",
+         "Multiple (really offered)", "Completed per second (of the peak)",
+         "Given up", "Errors", "Closed", "Elections", "Peak MiB", "p99, ms",
+         "Bystander's longest GET; SET, ms",
+         "Seconds until latency is normal (its p99, ms)"], table)
     return 1 if faults else 0
 
 

@@ -201,13 +201,14 @@ class Ours(RespSide):
     """Three nodes of one build. A plain client connects to the first."""
 
     def __init__(self, o: Namespace, stack: contextlib.ExitStack, name: str,
-                 build: str, mode: str) -> None:
+                 build: str, mode: str, options: tuple[str, ...] = ()) -> None:
         # Triple the connection limit for clients without cluster support,
         # which all connect to one of the three nodes.
         plain = not all(row.cluster for row in o.rows)
         room = common.room_for(o.clients * (3 if plain else 1))
         c = stack.enter_context(common.cluster_of(
-            build, o.groups, room + common.memory_options(o) + MODES[mode]))
+            build, o.groups,
+            [*room, *common.memory_options(o), *MODES[mode], *options]))
         c.start()
         c.cli("follow-clients", "off")  # older builds never follow
         c.wait_homes()

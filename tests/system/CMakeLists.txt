@@ -52,7 +52,7 @@ add_executable(job_load ${CMAKE_SOURCE_DIR}/tests/bench/job_load.c)
 target_link_libraries(job_load PRIVATE ssl crypto)
 # The load of tests/bench/overload.py and percentiles.py.
 add_executable(open_load ${CMAKE_SOURCE_DIR}/tests/bench/open_load.c)
-target_link_libraries(open_load PRIVATE ssl crypto)
+target_link_libraries(open_load PRIVATE coat_client ssl crypto)
 # The load of tests/bench/peers.py.
 add_executable(peer_load
   ${CMAKE_SOURCE_DIR}/tests/bench/peer_load.c
