@@ -137,6 +137,21 @@ uint64_t store_view_cache_bytes(const struct store_view *v)
     return v->store->env->rows.bytes_max;
 }
 
+bool store_view_is_outdated(const struct store_view *v)
+{
+    bool outdated;
+
+    pthread_mutex_lock(&v->store->lock);
+    outdated = v->base != v->store->base;
+    pthread_mutex_unlock(&v->store->lock);
+    return outdated;
+}
+
+uint64_t store_views_pinned_bytes(const struct store_env *e)
+{
+    return atomic_load(&e->pinned_bytes);
+}
+
 bool store_close_last(struct store **s, bool *closed)
 {
     if (*s && !*closed) {

@@ -7,9 +7,9 @@
  * Thread rules: taken by the store's owner; referenced, read (store_get with
  * it, iterators on it) and given back on any thread, also several at a time.
  *
- * Held views pin tables in memory, above what the budgets count, and old
- * versions on disk: they are for one request, one scan page or one checkpoint,
- * not for ever. */
+ * Held views pin old versions on disk, and flushed tables in memory. The
+ * store's budgets do not count those tables: whoever keeps views must consult
+ * store_views_pinned_bytes(). */
 #ifndef NODE_STORE_STORE_VIEW_H
 #define NODE_STORE_STORE_VIEW_H
 
@@ -39,6 +39,11 @@ struct store *store_view_store(const struct store_view *v);
 struct blob *store_view_page(const struct store_view *v, struct slice key);
 /* Returns the capacity of the node's row and page caches. */
 uint64_t store_view_cache_bytes(const struct store_view *v);
+
+/* Returns true if the store has flushed since the view was taken. */
+bool store_view_is_outdated(const struct store_view *v);
+/* Returns the size of the flushed tables that readers keep in memory. */
+uint64_t store_views_pinned_bytes(const struct store_env *e);
 
 /* Close `*s` (NULL is legal) for who needs its directory afterwards. False:
  * somebody still reads it; call again later, with the same `*closed`, which is

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/request/read/read_queue.h"
 #include "node/core/watch/watches.h"
 #include "node/machine/host/spill.h"
 #include "node/shell/cold/prefetch.h"
@@ -338,6 +339,8 @@ void stores_read(struct loop *l, const struct effect *e)
     struct store_value value = {0};
     struct event done = {.type = EVENT_READ}; /* the time is as it was */
 
+    if (read_calls_hold(l, &l->stores->looks, e))
+        return;
     if (e->read.look) {
         read_calls_run(l, &l->stores->looks, &l->stores->near, store, e);
         return;
@@ -606,6 +609,9 @@ void stores_tick(struct loop *l)
 
     inline_reads_follow(&s->near, read_pool_device_reads(), node_now_us().us);
     pinned_views_expire(&l->pinned, node_now(), store_is_gone, l);
+    if (l->shard)
+        read_queue_note_views(l->shard, store_views_pinned_bytes(l->node->env),
+                              memory_limit_plan()->limit);
     for (unsigned i = 0; l->ticks % SECOND_TICKS == 0 && i < s->n_slots; i++)
         reclaim(l, &s->v[i]);
     for (unsigned i = 0; i < s->n_slots; i++) {

@@ -58,7 +58,7 @@ void view_job_start(struct view_job *job)
 {
     job->request.data = job;
     job->task = (struct read_task){1, run_task, task_done};
-    if (!job->view)
+    if (!job->view && !job->view_is_optional)
         on_done(&job->request, 0);
     else if (job->lane)
         read_pool_submit(job->lane, &job->task);

@@ -20,6 +20,7 @@ struct view_job {
     struct store_view *view; /* a reference that the job owns, or NULL */
     enum read_lane lane;     /* read pool queue; NONE selects libuv's pool */
     bool background;         /* run at low CPU priority; see patient.h */
+    bool view_is_optional;   /* `work` also runs without one */
     /* Runs on a worker. Its result is stored in `status`. */
     enum status (*work)(void *job);
     /* Runs on the loop, to post the event and release the job's resources. */

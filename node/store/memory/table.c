@@ -542,8 +542,17 @@ void table_unref(struct table *t)
     assert(!t->views);
     table_memory_release(&t->memory);
     table_memory_release(&t->nodes);
+    if (t->charged_to)
+        atomic_fetch_sub(t->charged_to, t->charge);
     free(t->retired);
     free(t);
+}
+
+void table_charge(struct table *t, _Atomic uint64_t *sum, uint64_t bytes)
+{
+    t->charged_to = sum;
+    t->charge = bytes;
+    atomic_fetch_add(sum, bytes);
 }
 
 struct table_view *table_view_take(struct table *t)

@@ -45,6 +45,8 @@ struct table *table_new(void);
 /* References; any thread. unref: NULL is legal. */
 struct table *table_ref(struct table *t);
 void table_unref(struct table *t);
+/* Adds `bytes` to `*sum` until the table is freed. Call it at most once. */
+void table_charge(struct table *t, _Atomic uint64_t *sum, uint64_t bytes);
 
 /* ---- write ---- */
 

@@ -30,6 +30,9 @@ struct table {
 
     struct table_view *oldest, *youngest;
     unsigned views, sweep_at;
+
+    _Atomic uint64_t *charged_to; /* table_charge() */
+    uint64_t charge;
 };
 
 struct table_view {

@@ -342,6 +342,8 @@ static void ended(struct store *s)
     table = s->immutable;
     view = s->immutable_view;
     old_base = s->base;
+    table_charge(table, &s->env->pinned_bytes,
+                 table_bytes(table) + s->immutable_page_bytes);
     s->immutable = NULL;
     s->immutable_view = NULL;
     s->base = base;

@@ -30,6 +30,7 @@ enum {
     STARTED_US = 16000, /* a kind's started jobs should cost about so much */
     LATE_MS = 1000,     /* a job that takes longer may wait for a hung disk */
     STUCK_MS = 10000,   /* without a finished job, there is no progress */
+    PINNED_SHARE = 8,   /* views may pin 1/8 of the node's memory */
 };
 
 /* The waiting reads, scans, or jobs of one kind, of one connection. */
@@ -61,6 +62,7 @@ struct read_queue {
     uint64_t virtual_us;    /* `spent_us` of the kind that was chosen last */
     struct read_list cancelled;
     struct queue_waits waits;
+    bool views_are_scarce;
     instant counted, began; /* of `waited_ms`; of the present backlog */
     /* The reads that were resumed last. */
     struct flow *current;
@@ -340,6 +342,17 @@ void read_queue_charge(struct shard *s, uint64_t us)
 bool read_queue_may_release(const struct shard *s)
 {
     return s->read_queue->turn_us < READ_QUEUE_TURN_US / 2;
+}
+
+void read_queue_note_views(struct shard *s, uint64_t pinned_bytes,
+                           uint64_t node_bytes)
+{
+    s->read_queue->views_are_scarce = pinned_bytes > node_bytes / PINNED_SHARE;
+}
+
+bool read_queue_views_are_scarce(const struct shard *s)
+{
+    return s->read_queue->views_are_scarce;
 }
 
 /* ---- jobs ---- */

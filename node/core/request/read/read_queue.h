@@ -87,6 +87,12 @@ void read_queue_forget(struct shard *s, uint64_t conn, uint32_t sender);
  * forwarder must retry unless its client has really left. */
 enum status read_queue_cancel_status(struct origin from);
 struct queue_waits read_queue_waits(const struct shard *s);
+/* Call with every tick. Views are SCARCE while the flushed memtables that they
+ * pin exceed the node's budget. Whoever would keep another one must then wait
+ * (docs/internals/overload.md, Views). */
+void read_queue_note_views(struct shard *s, uint64_t pinned_bytes,
+                           uint64_t node_bytes);
+bool read_queue_views_are_scarce(const struct shard *s);
 
 /* ---- for the shard ---- */
 

@@ -9,6 +9,7 @@
 #include "node/core/budget.h"
 #include "node/core/request/read/read_queue.h"
 #include "node/core/shard.h"
+#include "node/core/txn/progress.h"
 #include "node/machine/calls/piece.h"
 #include "node/shell/cold/read_batches.h"
 #include "node/shell/frontends.h"
@@ -136,7 +137,8 @@ struct call_job {
     struct read_calls *calls;
     uint32_t group;
     uint64_t token;
-    struct read_job turn; /* it waits with its view, so it keeps its order */
+    struct read_job turn;
+    bool is_late;         /* it takes its view when it starts */
     struct shard *shard;  /* a stopping loop forgets it before its jobs end */
     uint64_t cpu_us;
     struct read_call look; /* borrows the shard's operation until EVENT_READ */
@@ -225,8 +227,8 @@ static enum status call_work(void *job)
     const uint64_t began_us = thread_cpu_us();
     enum status st;
 
-    if (j->turn.cancelled)
-        return STATUS_BUSY;
+    if (j->turn.cancelled || !j->job.view)
+        return j->job.status;
     do {
         j->piece = piece;
         /* After a wait for the disk, is_in_burst() must not count the replies
@@ -264,6 +266,21 @@ static struct pin_key key_of(const struct read_calls *k, uint32_t group,
                             (uint32_t)(look->operation.if_version >> 32)};
 }
 
+/* While views are scarce, only a few long replies may pin flushed memtables. */
+static bool must_wait_for_replies(struct loop *l)
+{
+    enum { OUTDATED_MAX = 2 };
+    unsigned outdated = 0;
+
+    if (!l->shard || !read_queue_views_are_scarce(l->shard))
+        return false;
+    for (struct pinned_view *m = l->pinned.first[PIN_REPLY]; m; m = m->next)
+        outdated += store_view_is_outdated(m->view);
+    if (outdated >= OUTDATED_MAX) /* frontends keep retrying */
+        progress_report_entry(l->shard, (instant){0});
+    return outdated >= OUTDATED_MAX;
+}
+
 /* Pins the view of a long reply, and sets its `number`. Returns false if there
  * is no room. The reader's other views are kept: if its first request was
  * duplicated, we cannot know which reply it received. */
@@ -273,6 +290,8 @@ static bool pin(struct call_job *j, uint32_t *number, instant now)
     struct pin_key key = key_of(j->calls, j->group, &j->look);
     struct pinned_view *m;
 
+    if (must_wait_for_replies(j->job.l))
+        return false;
     do
         *number = key.number = (uint32_t)rng_next(&j->calls->rng);
     while (pinned_views_find(views, key));
@@ -307,6 +326,23 @@ static void piece_done(struct call_job *j, struct event *e)
     e->read.next = next ? (uint64_t)number << 32 | next : 0;
 }
 
+/* Runs a read that has waited for the job, or refuses it with that job. */
+static void resume_read(void *job, const struct effect *e)
+{
+    struct call_job *j = job;
+    struct event refusal = {.type = EVENT_READ};
+
+    frontends_reading(j->job.l, e->read.from, false);
+    if (j->job.l->shard && !j->turn.cancelled) {
+        j->calls->resumes = true;
+        loop_read(j->job.l, e);
+        return;
+    }
+    refusal.read.token = e->read.token;
+    refusal.read.status = STATUS_BUSY;
+    loop_step(j->job.l, &refusal);
+}
+
 static void call_done(void *job)
 {
     struct call_job *j = job;
@@ -324,23 +360,61 @@ static void call_done(void *job)
     loop_step(j->job.l, &e);
     read_call_context_release(&j->context);
     page_fill_enqueue(stores_page_fill(j->job.l), &j->fill);
+    if (j->is_late)
+        read_lines_resume(&j->calls->lines, j->turn.from, resume_read, j);
+}
+
+static void copy_look(struct call_job *j, const struct read_call *look)
+{
+    j->look = *look;
+    j->look.count = counts_read;
+    j->look.slots = memcpy(j->slots, look->slots, sizeof j->slots);
+    if (look->frozen)
+        j->look.frozen = memcpy(j->frozen, look->frozen, sizeof j->frozen);
+    if (look->locked)
+        j->look.locked = memcpy(&j->locked, look->locked, sizeof j->locked);
+    if (look->operation.flags & OPERATION_PIECES)
+        j->look.piece = &j->piece;
+}
+
+/* The read is checked again, for the state that it sees now. */
+static enum status take_late_view(struct call_job *j)
+{
+    struct loop *l = j->job.l;
+    struct store *store = l->shard ? stores_find(l, j->group) : NULL;
+    struct read_call look;
+    const enum status st =
+        store ? shard_look(l->shard, j->token, &look) : STATUS_UNAVAILABLE;
+
+    if (st == STATUS_OK) {
+        copy_look(j, &look);
+        j->job.view = store_view_take(store);
+    }
+    return st;
 }
 
 static void call_start(struct shard *s UNUSED, struct read_job *turn)
 {
-    view_job_start(&CONTAINER_OF(turn, struct call_job, turn)->job);
+    struct call_job *j = CONTAINER_OF(turn, struct call_job, turn);
+
+    if (j->is_late && !turn->cancelled)
+        j->job.status = take_late_view(j);
+    view_job_start(&j->job);
 }
 
-/* Queues the read-only command for a worker. Takes the view. */
+/* Queues the read-only command for a worker. It reads `pinned`, which is
+ * borrowed, or else the group's store. */
 static void call_on_worker(struct loop *l, struct read_calls *k,
-                           struct store_view *view,
+                           struct store_view *pinned,
                            const struct read_call *look, const struct effect *e)
 {
     const struct operation *o = &look->operation;
     struct call_job *j = xcalloc(1, sizeof *j);
 
     j->job = (struct view_job){.l = l,
-                               .view = view,
+                               .view = pinned ? store_view_ref(pinned)
+                                              : view_job_view(l, e->group),
+                               .view_is_optional = true,
                                .work = call_work,
                                .done = call_done,
                                .lane = READ_LANE_CALLS};
@@ -356,20 +430,19 @@ static void call_on_worker(struct loop *l, struct read_calls *k,
     j->context.bytes_max = budget(BUDGET_READ_CALL);
     j->context.share = store_reader_share;
     j->context.walk = store_reader_walk;
-    j->look = *look;
-    j->look.count = counts_read;
-    j->look.slots = memcpy(j->slots, look->slots, sizeof j->slots);
-    if (look->frozen)
-        j->look.frozen = memcpy(j->frozen, look->frozen, sizeof j->frozen);
-    if (look->locked)
-        j->look.locked = memcpy(&j->locked, look->locked, sizeof j->locked);
+    copy_look(j, look);
     j->piece.from = (uint32_t)o->if_version;
     j->piece.bytes =
         pieces_is_continuation(o) ? PIECE_BYTES : PIECE_FIRST_BYTES;
-    if (o->flags & OPERATION_PIECES)
-        j->look.piece = &j->piece;
     frontends_reading(l, e->read.from, true);
     read_queue_submit(l->shard, &j->turn, (struct read *)(uintptr_t)j->token);
+    if (pinned || j->turn.state != JOB_WAITING ||
+        !read_queue_views_are_scarce(l->shard))
+        return;
+    j->is_late = true;
+    store_view_unref(j->job.view);
+    j->job.view = NULL;
+    read_lines_stop(&k->lines, e->read.from);
 }
 
 /* ---- on the loop ---- */
@@ -388,7 +461,7 @@ static void continue_reply(struct loop *l, struct read_calls *k,
     } else if ((m = pinned_views_find(&l->pinned, key))) {
         pinned_view_asked(m, node_now());
         look->clock_ms = m->clock_ms;
-        call_on_worker(l, k, store_view_ref(m->view), look, e);
+        call_on_worker(l, k, m->view, look, e);
         return;
     } else {
         done.read.status = STATUS_NOT_FOUND;
@@ -421,6 +494,17 @@ unsigned read_calls_expect(struct loop *l, struct read_calls *k,
     return same;
 }
 
+bool read_calls_hold(struct loop *l, struct read_calls *k,
+                     const struct effect *e)
+{
+    const bool held = !k->resumes && read_lines_hold(&k->lines, e);
+
+    k->resumes = false;
+    if (held) /* so that its frontend holds back the next ones */
+        frontends_reading(l, e->read.from, true);
+    return held;
+}
+
 void read_calls_run(struct loop *l, struct read_calls *k,
                     struct inline_reads *near, struct store *store,
                     const struct effect *e)
@@ -444,9 +528,7 @@ void read_calls_run(struct loop *l, struct read_calls *k,
     store_reader_release(&r);
     st = outcome(&r, st);
     if (st == STATUS_INCOMPLETE) {
-        call_on_worker(l, k,
-                       r.view ? store_view_ref(r.view) : store_view_take(store),
-                       &look, e);
+        call_on_worker(l, k, r.view, &look, e);
     } else {
         done = answer_of(e->read.token, st, &k->context);
         loop_step_replies(l, &done);

@@ -8,6 +8,7 @@
 
 #include <stdatomic.h>
 
+#include "node/core/request/read/read_lines.h"
 #include "node/machine/calls/read_call.h"
 #include "node/machine/host/page_prefetch.h"
 #include "node/shell/store/read/inline_reads.h"
@@ -50,6 +51,8 @@ struct read_calls {
     struct read_call_context context;
     struct page_prefetch prefetch;
     struct rng rng;
+    struct read_lines lines;
+    bool resumes; /* the next read has left its line */
     atomic_size_t produced;  /* total reply bytes that workers have produced */
     atomic_size_t delivered; /* total reply bytes that the loop has received */
 };
@@ -60,6 +63,10 @@ void read_calls_release(struct read_calls *k);
  * start of e[0..n). Returns how many it covered. */
 unsigned read_calls_expect(struct loop *l, struct read_calls *k,
                            const struct effect *e, unsigned n);
+/* Returns true if a GET or a command must wait for an earlier one of its
+ * connection. It is passed to stores_read() again afterwards. */
+bool read_calls_hold(struct loop *l, struct read_calls *k,
+                     const struct effect *e);
 /* Runs a read-only Redis command, inline or on a worker. `store` may be
  * NULL. */
 void read_calls_run(struct loop *l, struct read_calls *k,

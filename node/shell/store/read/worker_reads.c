@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/request/read/read_queue.h"
+#include "node/core/txn/progress.h"
 #include "node/shell/cold/read_pool.h"
 #include "node/shell/frontends.h"
 #include "node/shell/node.h"
@@ -16,10 +18,10 @@
 
 enum { LARGE_BYTES = 2 << 20, LARGE_BYTES_UNDER_LIMIT = 64 << 10 };
 
-struct read_job {
+struct worker_read {
     struct post post;
     struct read_task task;
-    STAILQ_ENTRY(read_job) next;
+    STAILQ_ENTRY(worker_read) next;
     struct worker_reads *reads;
     struct store_view *view;
     uint64_t token;
@@ -35,7 +37,7 @@ struct read_job {
     struct buf key;
 };
 
-static void get(struct read_job *j, size_t want)
+static void get(struct worker_read *j, size_t want)
 {
     j->status = store_get_some(store_view_store(j->view), j->view,
                                buf_slice(&j->key), want, STORE_ANY, &j->value);
@@ -55,7 +57,7 @@ static void get(struct read_job *j, size_t want)
 
 static void read_work(struct read_task *t, unsigned item UNUSED)
 {
-    struct read_job *j = CONTAINER_OF(t, struct read_job, task);
+    struct worker_read *j = CONTAINER_OF(t, struct worker_read, task);
     size_t large =
         budgets_are_reduced() ? LARGE_BYTES_UNDER_LIMIT : LARGE_BYTES;
     bool locked;
@@ -79,7 +81,7 @@ static void read_work(struct read_task *t, unsigned item UNUSED)
     memory_limit_unlock(locked);
 }
 
-static void finish(struct read_job *j)
+static void finish(struct worker_read *j)
 {
     struct event e = {.type = EVENT_READ, .now = node_now()};
 
@@ -104,22 +106,35 @@ static void finish(struct read_job *j)
 
 static void post_done(struct read_task *t)
 {
-    struct read_job *j = CONTAINER_OF(t, struct read_job, task);
+    struct worker_read *j = CONTAINER_OF(t, struct worker_read, task);
 
     post_from_afar(j->reads->l, &j->post);
 }
 
-static void submit(struct read_job *j)
+static void submit(struct worker_read *j)
 {
     j->task = (struct read_task){1, read_work, post_done};
     read_pool_submit(j->large ? READ_LANE_BULK : READ_LANE_KEYS, &j->task);
 }
 
+static bool pins_too_much(const struct worker_reads *r)
+{
+    return r->l->shard && read_queue_views_are_scarce(r->l->shard) &&
+           !STAILQ_EMPTY(&r->waiting) &&
+           store_view_is_outdated(STAILQ_FIRST(&r->waiting)->view);
+}
+
 static void read_done(struct loop *l UNUSED, struct post *p)
 {
-    struct read_job *j = CONTAINER_OF(p, struct read_job, post);
+    struct worker_read *j = CONTAINER_OF(p, struct worker_read, post);
     struct worker_reads *r = j->reads;
 
+    if (j->deferred && pins_too_much(r)) {
+        progress_report_entry(r->l->shard, (instant){0}); /* it is retried */
+        j->status = STATUS_BUSY;
+        j->deferred = false;
+        j->large = 0;
+    }
     if (j->deferred)
         STAILQ_INSERT_TAIL(&r->waiting, j, next);
     else
@@ -143,7 +158,7 @@ void worker_reads_init(struct worker_reads *r, struct loop *l)
 void worker_reads_start(struct worker_reads *r, struct store *store,
                         const struct effect *e, size_t want)
 {
-    struct read_job *j = xcalloc(1, sizeof *j);
+    struct worker_read *j = xcalloc(1, sizeof *j);
 
     j->post.run = read_done;
     j->reads = r;

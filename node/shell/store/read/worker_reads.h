@@ -2,7 +2,8 @@
  *
  * A worker first looks up the size of the value. Large values then wait in a
  * queue until they fit into BUDGET_LARGE_READS, or until no other is being
- * read. The shard's limit on reads bounds the queue. */
+ * read. The shard's limit on reads bounds the queue. While views are scarce, a
+ * queue that pins flushed memtables refuses further reads with BUSY. */
 #ifndef NODE_SHELL_STORE_READ_WORKER_READS_H
 #define NODE_SHELL_STORE_READ_WORKER_READS_H
 
@@ -17,7 +18,7 @@ struct store;
 struct worker_reads {
     struct loop *l;
     size_t reserved; /* bytes of the large values that are being read */
-    STAILQ_HEAD(, read_job) waiting;
+    STAILQ_HEAD(, worker_read) waiting;
 };
 
 void worker_reads_init(struct worker_reads *r, struct loop *l);

@@ -268,6 +268,29 @@ static void workers_read_whole_states_while_all_goes_on(void **state)
     fixture_release(&f);
 }
 
+/* Readers would keep any number of flushed tables, unnoticed. */
+static void flushed_tables_count_while_a_view_pins_them(void **state)
+{
+    struct fixture *f = *state;
+    struct store_view *v[2];
+    uint64_t pinned = 0;
+
+    for (unsigned i = 0; i < ARRAY_LEN(v); i++) {
+        put(f->store, "k", "v");
+        v[i] = store_view_take(f->store);
+        assert_false(store_view_is_outdated(v[i]));
+        assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+        assert_false(store_flush_busy(f->store));
+        assert_true(store_view_is_outdated(v[i]));
+        assert_true(store_views_pinned_bytes(f->env) > pinned);
+        pinned = store_views_pinned_bytes(f->env);
+    }
+    store_view_unref(v[0]);
+    store_view_unref(v[1]);
+    while (store_views_pinned_bytes(f->env)) /* the flush may hold the last */
+        sched_yield();
+}
+
 #define WITH_STORE(t)                                                          \
     cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
 
@@ -277,6 +300,7 @@ int main(void)
         WITH_STORE(a_view_survives_later_writes),
         WITH_STORE(views_are_shared_until_something_is_applied),
         WITH_STORE(the_kept_view_does_not_disturb_a_flush),
+        WITH_STORE(flushed_tables_count_while_a_view_pins_them),
         cmocka_unit_test(a_worker_never_outlives_the_store),
         cmocka_unit_test(workers_read_whole_states_while_all_goes_on),
     };
