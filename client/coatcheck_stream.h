@@ -26,8 +26,8 @@
  *    another group meanwhile, or have gone and a replica does not know yet.
  *  - Memory is bounded: two pages for each group, however large the range is.
  *  - COAT_SNAPSHOT insists on the snapshot. The nodes keep that state while
- *    the client's loop runs, and for a minute after its last use.
- *    If they lose it, the scan ends with COAT_COMPACTED.
+ *    the client's loop runs, and for a minute after its last use, unless they
+ *    need its room. If they lose it, the scan ends with COAT_COMPACTED.
  *    Its cursor continues at the same moment, for the same user. Taking the
  *    cursor of an unfinished scan therefore leaves the state on the nodes. A
  *    small scan that fits into its limits leaves none, and cannot be resumed.
@@ -83,6 +83,9 @@ enum coat_scan_flag {
     /* A JSON document's entry has its text as the value. Above 1 MiB, it has
      * only the `value_size`. */
     COAT_DOCUMENTS = 1 << 8,
+    /* Release the snapshot of `cursor` instead of continuing from it. The scan
+     * has no entries; the nodes are told when it has ended and is closed. */
+    COAT_RELEASE = 1 << 9,
 };
 
 /* Which keys. Begin with COAT_SCAN_OPTIONS, which means all; each option that

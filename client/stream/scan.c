@@ -74,9 +74,13 @@ static const char *check(const struct coat_scan_options *o)
         return "a bound, prefix or tag is longer than a key";
     if (o->pattern.size > SCAN_PATTERN_BYTES_MAX)
         return "a pattern can have at most 256 bytes";
-    if (o->flags & ~(unsigned)(COAT_REVERSE | COAT_KEYS_ONLY | COAT_LENGTHS |
-                               COAT_SNAPSHOT | COAT_POSITION | COAT_DOCUMENTS))
+    if (o->flags &
+        ~(unsigned)(COAT_REVERSE | COAT_KEYS_ONLY | COAT_LENGTHS |
+                    COAT_SNAPSHOT | COAT_POSITION | COAT_DOCUMENTS |
+                    COAT_RELEASE))
         return "a flag does not apply to a scan";
+    if (o->flags & COAT_RELEASE && !o->cursor)
+        return "there is no cursor to release";
     if (o->flags & COAT_POSITION && o->consistency == COAT_STALE)
         return POSITION_NOT_STALE;
     if (o->flags & COAT_SNAPSHOT && o->consistency >= COAT_STALE)
@@ -116,6 +120,7 @@ static enum status set_options(struct coat_scan *s, struct coat_client *c,
     if (s->consistency == CONSISTENCY_STALE && !s->is_snapshot)
         s->flags |= SCAN_STALE;
     s->documents = o->flags & COAT_DOCUMENTS;
+    s->releases = o->flags & COAT_RELEASE;
     s->limit = o->limit;
     s->limit_bytes = o->limit_bytes;
     s->page_keys = o->page_keys;
@@ -397,7 +402,10 @@ static void open_sources(struct coat_scan *s)
     bool one = s->flags & SCAN_POSITION ? s->tag.size : listing_infer_tag(s);
     unsigned n = one ? 1 : map->n_groups;
 
-    if (s->is_snapshot && (s->exhausted || !has_snapshot(s)))
+    if (s->releases && !s->exhausted && s->views.size)
+        (void)scan_snapshot_open(s); /* an exhausted scan drops its views */
+    s->exhausted |= s->releases;
+    if (s->exhausted || (s->is_snapshot && !has_snapshot(s)))
         return;
     if (s->is_snapshot)
         n = s->snapshot->n;

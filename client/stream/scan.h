@@ -72,6 +72,7 @@ struct coat_scan {
     struct snapshot *snapshot; /* NULL until the map has come */
     bool borrows;           /* `snapshot` is its caller's */
     struct buf views;       /* of its cursor: see snapshot_write() */
+    bool releases;          /* COAT_RELEASE */
     bool exhausted;         /* its range has no more entries */
 
     struct source *sources; /* NULL: no map yet */

@@ -59,6 +59,8 @@ void scan_snapshot_close(struct coat_scan *s)
 {
     if (s->snapshot && !s->borrows) {
         s->snapshot->keep &= !s->exhausted && s->failed != STATUS_COMPACTED;
+        if (s->snapshot->keep && !s->views.size)
+            snapshot_leave(s->snapshot);
         snapshot_release(s->snapshot);
     }
     buf_release(&s->views);

@@ -43,9 +43,12 @@ static struct coat_scan_options copy_of(const struct coat_scan_options *given)
 static bool refuse_listing(struct coat_client *client,
                            const struct coat_scan_options *o)
 {
-    if (!o->delimiter.size && !o->type && !o->budget)
+    if (!o->delimiter.size && !o->type && !o->budget &&
+        !(o->flags & COAT_RELEASE))
         return false;
-    client->why = "a delimiter, type or budget applies only to a scan";
+    client->why = o->flags & COAT_RELEASE
+                      ? "only a scan releases a cursor"
+                      : "a delimiter, type or budget applies only to a scan";
     return true;
 }
 

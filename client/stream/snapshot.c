@@ -490,7 +490,15 @@ enum status snapshot_resume(struct coat_client *c,
     s->failed = s->taken ? STATUS_OK : STATUS_COMPACTED;
     snprintf(s->detail, sizeof s->detail, "%s", SNAPSHOT_LOST);
     s->next = instant_add(engine_now(c), MS(KEEP_MS));
+    if (s->taken) /* undoes snapshot_leave() */
+        tell_all(s, SNAPSHOT_KEEP, false);
     return STATUS_OK;
+}
+
+void snapshot_leave(struct snapshot *s)
+{
+    s->clock_ms = 0;
+    tell_all(s, SNAPSHOT_KEEP, false);
 }
 
 void snapshot_release(struct snapshot *s)

@@ -76,6 +76,9 @@ enum status snapshot_resume(struct coat_client *c,
                             const struct snapshot_options *o,
                             struct slice views, struct snapshot **out);
 void snapshot_write(const struct snapshot *s, struct buf *out);
+/* Call last before snapshot_release(). Tells the nodes that the views are kept
+ * only for a cursor that may never be used, so that they yield to others. */
+void snapshot_leave(struct snapshot *s);
 /* Frees it, and releases its views unless `keep` is set. Its scans and reads
  * must have ended. May follow the client's close. NULL is legal. */
 void snapshot_release(struct snapshot *s);

@@ -270,6 +270,28 @@ paths:
         "400": {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
 
+  /v1/cursor:
+    delete:
+      operationId: releaseCursor
+      summary: Release the snapshot of a scan's cursor
+      description: Takes the query that would continue the scan.
+      parameters:
+        - {name: cursor, in: query, required: true, schema: {type: string}}
+        - {name: snapshot, in: query, schema: {type: boolean}}
+        - $ref: "#/components/parameters/keyspace"
+        - $ref: "#/components/parameters/timeout_ms"
+        - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/begin"
+        - $ref: "#/components/parameters/end"
+        - $ref: "#/components/parameters/position"
+        - {name: match, in: query, schema: {type: string}}
+        - {name: delimiter, in: query, schema: {type: string, maxLength: 64}}
+        - {name: type, in: query, schema: {type: string}}
+        - {name: reverse, in: query, schema: {type: boolean}}
+      responses:
+        "204": {description: The snapshot ends soon or is already gone.}
+        default: {$ref: "#/components/responses/Error"}
+
   /v1/watch:
     get:
       operationId: watch

@@ -46,7 +46,7 @@ enum {
 
 enum snapshot_step {
     SNAPSHOT_USE = 1, /* a SCAN, GET or LOOK reads the view */
-    SNAPSHOT_KEEP,    /* reset the view's idle timer */
+    SNAPSHOT_KEEP,    /* renew the view; clock 0: it is left to a cursor */
     /* Release the view, and end its HOLD. With version 0, transactions across
      * groups stay paused for the next attempt. */
     SNAPSHOT_DROP,

@@ -28,6 +28,7 @@ static const struct route routes[] = {
     {"/v1/json/*", GET | HEAD | PUT | PATCH | DELETE, ROUTE_API, BODY_VALUE,
      kv_key},
     {"/v1/kv", GET | DELETE, ROUTE_API, BODY_SMALL, kv_range},
+    {"/v1/cursor", DELETE, ROUTE_API, BODY_SMALL, kv_scan},
     {"/v1/watch", GET, ROUTE_API, BODY_SMALL, kv_watch},
     {"/v1/locks/*", POST | PUT | DELETE, ROUTE_API, BODY_SMALL, kv_lock,
      .takes = true},

@@ -128,6 +128,10 @@ def the_openapi_file_describes_the_server():
         token = "token=" + h.request("GET", "/v1/kv/l").headers["ETag"][1:-1]
         for r in ("PUT", f"{LOCK}&{token}"), ("DELETE", "/v1/locks/l?" + token):
             seen.add(check_request(h, paths, validate, *r))
+        page = h.request("GET", "/v1/kv?limit=1").body.splitlines()
+        seen.add(check_request(h, paths, validate, "DELETE",
+                               "/v1/cursor?cursor=" +
+                               json.loads(page[-1])["cursor"]))
         content = paths["/v1/watch"]["get"]["responses"]["200"]["content"]
         name = None
         while name != "delete":

@@ -161,6 +161,8 @@ def no_route_serves_anything_without_a_login_or_rights():
                 elif path == "/console/api/keyspaces":
                     expect(not got.body or got.json() == {"keyspaces": []},
                            what)
+                elif path == "/v1/cursor":  # it names none, and reads nothing
+                    expect(got.status == 400, what)
                 elif path != "/v1/openapi.yaml":
                     expect(got.status == 403, what)
                 expect(b"treasure" not in got.body, what)

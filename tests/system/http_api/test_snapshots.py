@@ -69,6 +69,8 @@ def a_snapshot_belongs_to_its_user():
         cursor = scan(anna, first)[1]["cursor"]
         refused(ben.request("GET", f"/v1/kv?{first}&cursor={cursor}"),
                 410, "COMPACTED")
+        same(ben.request("DELETE", f"/v1/cursor?{first}&cursor={cursor}")
+             .status, 204)
         same(scan(anna, f"{first}&cursor={cursor}")[0][0]["key"], "k2")
         refused(anna.request("GET", "/v1/kv?snapshot=true"), 403, "DENIED")
         refused(anna.request("GET", f"/v1/kv?prefix=k&cursor={cursor}"),
@@ -120,6 +122,8 @@ def a_dump_waits_for_other_snapshots_beyond_its_timeout():
         write(c, [("SET", key, "x") for key in KEYS[:300]])
         first = "snapshot=true&limit=1"
         cursors = [scan(h, first)[1]["cursor"] for _ in range(64)]
+        for cursor in cursors:
+            scan(h, f"{first}&cursor={cursor}")
         with subprocess.Popen(
                 [*c.prefix, program("coatcheck"), "-e", c.endpoints,
                  "--timeout", "3000", "dump", "-"], stdout=subprocess.PIPE,
@@ -129,10 +133,46 @@ def a_dump_waits_for_other_snapshots_beyond_its_timeout():
             with suppress(subprocess.TimeoutExpired):
                 dump.wait(6)
             # On a slow machine, the idle views have made room by now.
-            h.request("GET", "/v1/kv?snapshot=true&cursor=" + cursors[0])
+            h.request("DELETE", "/v1/cursor?snapshot=true&cursor=" + cursors[0])
             rows, said = dump.communicate()
         expect(dump.returncode == 0, said)
         same(rows.count('"key"'), 300)
+
+
+@test(ci=True)
+def abandoned_first_pages_block_no_scan():
+    """Breaks if the 65th first page times out, or ends a scan that goes on."""
+    with Cluster(nodes=1, groups=2, options=API) as c, Http(c.nodes[1]) as h:
+        write(c, [("SET", key, "x") for key in KEYS])
+        first = "snapshot=true&limit=1"
+        cursor = scan(h, first)[1]["cursor"]
+        for key in KEYS[1:71]:
+            entries, last = scan(h, f"{first}&cursor={cursor}")
+            same(entries[0]["key"], key)
+            cursor = last["cursor"]
+            for query in first, "limit=1", "limit=600":
+                same(scan(h, query)[0][0]["key"], KEYS[0])
+
+
+@test(ci=True)
+def a_client_releases_its_cursor():
+    """Breaks if a view outlives its release, or a release deletes keys."""
+    with Cluster(nodes=1, groups=2, options=API) as c, Http(c.nodes[1]) as h:
+        write(c, [("SET", key, "x") for key in KEYS])
+        for _ in range(70):  # each would keep its view for 15 s
+            query = f"{PAGE}&cursor={scan(h, PAGE)[1]['cursor']}"
+            scan(h, query)
+            same(h.request("DELETE", "/v1/cursor?" + query).status, 204)
+        wait_until(lambda: h.request("GET", "/v1/kv?" + query).status == 410,
+                   10, "the end of the view")
+        plain = "cursor=" + scan(h, "limit=1")[1]["cursor"]
+        for again in query, plain:
+            same(h.request("DELETE", "/v1/cursor?" + again).status, 204)
+        refused(h.request("DELETE", "/v1/cursor?" + PAGE), 400, "INVALID")
+        refused(h.request("DELETE", f"/v1/cursor?{PAGE}&{plain}"),
+                400, "BAD_CURSOR")
+        entries, last = scan(h, "keys_only=true")
+        same((len(entries), last["snapshot"]), (len(KEYS), True))
 
 
 @test(ci=True)

@@ -6,6 +6,7 @@
 #include "node/core/backup_barrier.h"
 #include "node/core/request/forward/forwarding.h"
 #include "node/core/request/read/overdue.h"
+#include "node/core/request/read/read_queue.h"
 #include "node/core/request/read/readpath.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
@@ -35,6 +36,8 @@ struct snapshot_view {
     uint64_t reached;   /* the applied index when the log had that time, or 0 */
     struct read *early; /* that round's request, until the leader has it */
     bool is_read;       /* so `clock_ms` is final */
+    /* Its client has left it to a cursor; has renewed it, before or after. */
+    bool is_left, is_kept;
     uint32_t last_keyspace[2]; /* by keyspace_is_together() */
     instant until, end;        /* of its idle time, and of its life */
     instant used;
@@ -77,45 +80,75 @@ static struct snapshot_view *renew(struct shard *s, uint32_t group,
 
     if (!v || !v->token || v->version != ref->version)
         return NULL;
+    if (ref->step == SNAPSHOT_KEEP)
+        *(ref->clock ? &v->is_kept : &v->is_left) = true;
     v->used = s->now;
     v->until = instant_min(v->end, instant_add(s->now, MS(SNAPSHOT_IDLE_MS)));
     return v;
 }
 
-/* Returns true if `user`, or all users if it is NULL, may have another view. */
-static bool has_room(const struct shard *s, const struct replica *r,
-                     const uint64_t *user)
+/* Returns true if `v` counts for the share of `user`, or for the group's total
+ * if that is NULL. */
+static bool counts(const struct shard *s, const struct replica *r,
+                   const struct snapshot_view *v, const uint64_t *user)
 {
+    return v->group == r->group &&
+           (user ? v->user == *user : v->user != LISTING_USER) &&
+           is_alive(s, v);
+}
+
+enum lack { LACKS_NOTHING, LACKS_VIEWS, LACKS_PERIODS };
+
+/* Returns what keeps that share from having another view. */
+static enum lack lack_of(const struct shard *s, const struct replica *r,
+                         const uint64_t *user)
+{
+    const unsigned periods_max =
+        read_queue_views_are_scarce(s) ? 2 : SNAPSHOT_PERIODS_MAX;
     uint64_t period = r->flushed; /* the list has the newest first */
     unsigned views = 1, periods = 1;
 
     for (struct snapshot_view *v = s->snapshot_views; v; v = v->next) {
-        if (v->group != r->group || !is_alive(s, v) ||
-            (user ? v->user != *user : v->user == LISTING_USER))
+        if (!counts(s, r, v, user))
             continue;
         views++;
         periods += v->period != period;
         period = v->period;
     }
-    return views <= SNAPSHOT_VIEWS_MAX / (user ? 2 : 1) &&
-           periods <= SNAPSHOT_PERIODS_MAX - (user ? 1 : 0);
+    if (periods > periods_max - (user ? 1 : 0))
+        return LACKS_PERIODS;
+    return views > SNAPSHOT_VIEWS_MAX / (user ? 2 : 1) ? LACKS_VIEWS
+                                                       : LACKS_NOTHING;
 }
 
-/* Listings end soon, and must not wait for snapshots that may take hours. */
-static bool admits(const struct shard *s, const struct replica *r,
+static bool yields(const struct shard *s, const struct snapshot_view *v,
                    uint64_t user)
 {
-    return (user == LISTING_USER || has_room(s, r, NULL)) &&
-           has_room(s, r, &user);
+    const uint64_t idle_ms = instant_since(s->now, v->used).ms;
+
+    if (v->is_left && !v->is_kept)
+        return idle_ms >= SNAPSHOT_LEFT_MS;
+    return v->token && v->user == user && idle_ms >= SNAPSHOT_SPARE_MS;
 }
 
-/* A client that reads only a first page leaves its views behind. */
-static void drop_abandoned(struct shard *s, uint32_t group, uint64_t user)
+/* Ends idle views until `share`, as in counts(), has room for one of `user`.
+ * Returns false if too few of them yield. */
+static bool make_room(struct shard *s, const struct replica *r,
+                      const uint64_t *share, uint64_t user)
 {
-    for (struct snapshot_view *v = s->snapshot_views; v; v = v->next)
-        if (v->group == group && v->user == user && v->token &&
-            instant_since(s->now, v->used).ms >= SNAPSHOT_SPARE_MS)
-            v->until = s->now;
+    for (enum lack lack; (lack = lack_of(s, r, share));) {
+        struct snapshot_view *oldest = NULL;
+
+        for (struct snapshot_view *v = s->snapshot_views; v; v = v->next)
+            if (counts(s, r, v, share) && yields(s, v, user) &&
+                (lack == LACKS_VIEWS || v->period != r->flushed) &&
+                (!oldest || v->used.ms <= oldest->used.ms))
+                oldest = v;
+        if (!oldest)
+            return false;
+        oldest->until = s->now;
+    }
+    return true;
 }
 
 static struct snapshot_view *add(struct shard *s, const struct replica *r,
@@ -123,9 +156,9 @@ static struct snapshot_view *add(struct shard *s, const struct replica *r,
 {
     struct snapshot_view *v;
 
-    if (!admits(s, r, ref->user))
-        drop_abandoned(s, r->group, ref->user);
-    if (!admits(s, r, ref->user))
+    /* Listings end soon, and must not wait for dumps that may take hours. */
+    if (!make_room(s, r, &ref->user, ref->user) ||
+        (ref->user != LISTING_USER && !make_room(s, r, NULL, ref->user)))
         return NULL;
     v = xmalloc(sizeof *v);
     *v = (struct snapshot_view){.next = s->snapshot_views,

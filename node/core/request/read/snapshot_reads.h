@@ -4,7 +4,13 @@
  * A view keeps the memtables of its time in memory, and views between two
  * flushes share them. So a replica limits both its views and the flush periods
  * that they belong to. One user gets half of the views, and all periods but
- * one. Others are told to wait. LISTING_USER gets such a share in addition.
+ * one. LISTING_USER gets such a share in addition. While views are scarce
+ * (read_queue.h), there are two periods.
+ *
+ * Without room, the least recently used idle view YIELDS to a new one, which is
+ * otherwise told to wait. A view yields to its own user after
+ * SNAPSHOT_SPARE_MS. If its client has left it to a first page's cursor and has
+ * not come back, it yields to anybody after SNAPSHOT_LEFT_MS.
  *
  * A view expires only keys that its group's log has expired unchanged. So if a
  * key is due by the snapshot's time, the second round waits for an entry of
@@ -18,6 +24,7 @@
 enum {
     SNAPSHOT_VIEWS_MAX = 128,
     SNAPSHOT_PERIODS_MAX = 4,
+    SNAPSHOT_LEFT_MS = 2000,
     SNAPSHOT_LIFE_MS = 12 * 3600 * 1000,
 };
 

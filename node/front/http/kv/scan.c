@@ -27,6 +27,7 @@ struct scan_stream {
     struct kv_client *client;
     struct coat_scan *scan;
     bool keys_only;
+    bool releases;      /* its cursor, instead of continuing */
     bool bound_outside; /* of the prefix */
     uint64_t limit, count;
     size_t unpaced; /* bytes since exchange_pace() */
@@ -141,6 +142,10 @@ static void finish(struct scan_stream *s, enum coat_status st,
         kv_fail(s->x, st, detail);
         goto out;
     }
+    if (s->releases) {
+        exchange_respond(s->x, (struct http_response){.code = 204});
+        goto out;
+    }
     if (st)
         kv_format_error(&s->lines, st, detail);
     else
@@ -239,6 +244,7 @@ static struct coat_scan_options options_of(const struct scan_stream *s,
               (q->number[KV_SNAPSHOT] ? COAT_SNAPSHOT : 0);
     o.flags |= q->number[KV_POSITION] ? COAT_POSITION : 0;
     o.flags |= q->number[KV_DOCUMENTS] ? COAT_DOCUMENTS : 0;
+    o.flags |= s->releases ? COAT_RELEASE : 0;
     /* Request one entry beyond the limit, to learn whether more exist. */
     o.limit = s->limit ? s->limit + 1 : 0;
     o.timeout = (unsigned)q->number[KV_TIMEOUT_MS];
@@ -271,6 +277,7 @@ static void start(struct exchange *x, const struct http_request *r,
     s = xmalloc(sizeof *s);
     *s = (struct scan_stream){.x = x, .client = client,
                               .keys_only = q->number[KV_KEYS_ONLY],
+                              .releases = r->method == HTTP_DELETE,
                               .limit = (uint64_t)q->number[KV_LIMIT]};
     s->bound_outside = is_outside(q, KV_BEGIN) || is_outside(q, KV_END);
     s->stream = (struct kv_stream){.buffered = buffered, .shed = shed};

@@ -1,6 +1,7 @@
 /* test_snapshot_reads.c - a group's checks, views and pauses for snapshots. */
 #include "tests/unit/node/core/asking.h"
 
+#include "node/core/request/read/read_queue.h"
 #include "node/core/request/read/snapshot_reads.h"
 #include "node/core/shard_state.h"
 #include "proto/backup/backup.h"
@@ -296,22 +297,109 @@ TEST(a_user_gets_half_of_the_views)
     end();
 }
 
-/* Would break: a user who never releases his pauses stops a group's writes. */
-TEST(abandoned_views_make_room_for_their_user)
+enum { SHARE = SNAPSHOT_VIEWS_MAX / 2 };
+
+static bool must_wait(uint64_t user)
 {
-    struct snapshot_ref first = {0}, last = {0};
+    return step((struct snapshot_ref){.user = user}, SNAPSHOT_PIN)->expire_at ==
+           SNAPSHOT_ROOM_WAIT_MS;
+}
+
+static void fill_share(struct snapshot_ref *refs, uint64_t user)
+{
+    for (unsigned i = 0; i < SHARE; i++)
+        refs[i] = take(1 + i, user, SNAPSHOT_PIN);
+}
+
+static void leave(struct snapshot_ref ref)
+{
+    ref.clock = 0;
+    assert_int_equal(step(ref, SNAPSHOT_KEEP)->status, STATUS_OK);
+}
+
+static bool is_gone(struct snapshot_ref ref)
+{
+    return get(ref, "k") == STATUS_COMPACTED;
+}
+
+/* Would break: idle views block new ones, or more of them end than must. */
+TEST(the_least_recently_used_view_makes_room_for_its_user)
+{
+    struct snapshot_ref refs[SHARE];
 
     start();
-    for (unsigned i = 0; i < SNAPSHOT_VIEWS_MAX / 2; i++)
-        *(i ? &last : &first) = take(1 + i, 1, SNAPSHOT_PIN);
+    fill_share(refs, 1);
     trial_run(&t, SNAPSHOT_SPARE_MS);
-    assert_int_equal(get(first, "k"), STATUS_NOT_FOUND);
+    assert_false(is_gone(refs[0]));
     take(1000, 1, SNAPSHOT_PIN);
-    assert_int_equal(get(first, "k"), STATUS_NOT_FOUND);
-    assert_int_equal(get(last, "k"), STATUS_COMPACTED);
+    for (unsigned i = 0; i < SHARE; i++)
+        assert_int_equal(is_gone(refs[i]), i == 1);
     end();
 }
 
+/* Would break: abandoned first pages block snapshots for long; or new ones end
+ * a scan that is being read, even if its messages arrive out of order. */
+TEST(views_of_first_pages_yield_soon)
+{
+    struct snapshot_ref refs[SHARE];
+
+    start();
+    fill_share(refs, 1);
+    leave(refs[0]);
+    step(refs[0], SNAPSHOT_KEEP);
+    step(refs[1], SNAPSHOT_KEEP);
+    leave(refs[1]);
+    leave(refs[2]);
+    assert_true(must_wait(1));
+    trial_run(&t, SNAPSHOT_LEFT_MS);
+    take(1000, 1, SNAPSHOT_PIN);
+    assert_true(must_wait(1));
+    for (unsigned i = 0; i < SHARE; i++)
+        assert_int_equal(is_gone(refs[i]), i == 2);
+    end();
+}
+
+/* Would break: one user ends another's dump, or takes more than a share. */
+TEST(only_views_of_first_pages_yield_to_other_users)
+{
+    struct snapshot_ref dumps[SHARE], pages[SHARE];
+
+    start();
+    fill_share(dumps, 1);
+    fill_share(pages, 2);
+    trial_run(&t, SNAPSHOT_SPARE_MS);
+    assert_true(must_wait(3));
+    leave(pages[5]);
+    for (unsigned i = 0; i < SHARE; i++)
+        step(dumps[i], SNAPSHOT_KEEP);
+    trial_run(&t, SNAPSHOT_LEFT_MS);
+    assert_true(must_wait(1));
+    take(1, 3, SNAPSHOT_PIN);
+    for (unsigned i = 0; i < SHARE; i++) {
+        assert_false(is_gone(dumps[i]));
+        assert_int_equal(is_gone(pages[i]), i == 5);
+    }
+    end();
+}
+
+/* Would break: snapshots pin further memtables beyond the node's budget, or one
+ * user's dump then stops all others. */
+TEST(scarce_views_leave_one_period_to_a_user)
+{
+    start();
+    take(1, 1, SNAPSHOT_PIN);
+    await_flush();
+    read_queue_note_views(leader->loops[0].shard, 33, 256);
+    assert_true(must_wait(1));
+    take(2, 2, SNAPSHOT_PIN);
+    await_flush();
+    assert_true(must_wait(3));
+    read_queue_note_views(leader->loops[0].shard, 32, 256);
+    take(3, 1, SNAPSHOT_PIN);
+    end();
+}
+
+/* Would break: a user who never releases his pauses stops a group's writes. */
 TEST(pauses_take_a_tenth_of_the_time)
 {
     unsigned paused = 0;
