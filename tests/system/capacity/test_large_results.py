@@ -35,10 +35,10 @@ def add_days(c, tag, days):
 
 
 @contextlib.contextmanager
-def small_node(prefix, groups):
+def small_node(prefix, groups, options=()):
     if b"libjemalloc" not in pathlib.Path(program("coatcheckd")).read_bytes():
         skip("spilling needs a build with jemalloc and no sanitizer")
-    with Cluster(nodes=1, groups=groups, start=False) as c:
+    with Cluster(nodes=1, groups=groups, start=False, options=options) as c:
         c.nodes[1].prefix = prefix
         c.start()
         yield c
