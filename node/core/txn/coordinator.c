@@ -59,6 +59,7 @@ static void lanes_free(struct txn_lanes *lanes)
     }
     coordinator_release(&lanes->quick);
     coordinator_release(&lanes->slow);
+    fair_queue_free(lanes->turns);
     free(lanes);
 }
 
@@ -107,6 +108,7 @@ static struct coordinator *coordinator_of(struct shard *s,
     lanes = xcalloc(1, sizeof *lanes);
     lanes->next_sweep = INSTANT_NEVER;
     TAILQ_INIT(&lanes->queue);
+    lanes->turns = fair_queue_new();
     c = &lanes->quick;
     *c = (struct coordinator){.next = &lanes->slow, .lanes = lanes,
                               .keyspace = keyspace, .group = r->group,
@@ -139,6 +141,7 @@ void txn_answer(struct shard *s, struct coordinator *c, struct txn *x,
     }
     coordinator_wake(s, 0); /* the other lane may have waited for `x` */
     TAILQ_REMOVE(&c->lanes->queue, x, in_queue);
+    fair_queue_remove(c->lanes->turns, &x->turn);
     s->coordinators->n_txns--;
     s->coordinators->bytes -= x->request.bytes;
     deferred_push(&s->coordinators->answered, &x->request);
@@ -184,6 +187,7 @@ void txn_queue(struct shard *s, struct replica *r, const struct routed *q,
     x->queued = s->now;
     x->slow = x->request.bytes > TXN_QUICK_BYTES;
     TAILQ_INSERT_TAIL(&c->lanes->queue, x, in_queue);
+    fair_queue_add(c->lanes->turns, &x->turn, txn_sender(x), 0, q->operation);
     if (c->round && c->round->returning)
         c->round->returning--;
     all->n_txns++;
@@ -289,7 +293,13 @@ void coordinator_on_reply(struct shard *s, struct origin to,
 
 void coordinator_on_evaluated(struct shard *s, const struct event *e)
 {
-    CONTAINER_OF(e->evaluated.script_run, struct txn_round, run)->ran = true;
+    struct script_run *run = e->evaluated.script_run;
+    struct txn_round *round = CONTAINER_OF(run, struct txn_round, run);
+
+    for (unsigned i = 0; i < round->n; i++)
+        if (i < run->done || run->tasks[i].spent_ms)
+            fair_queue_charge(&round->members[i]->turn, run->tasks[i].spent_ms);
+    round->ran = true;
     coordinator_wake(s, 0);
 }
 

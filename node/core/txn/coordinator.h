@@ -1,8 +1,8 @@
 /* coordinator.h - runs a keyspace's transactions across groups, at the leader
  * of the group that owns its round_slot() (proto/op/round.h).
  *
- * Transactions wait in arrival order and run in ROUNDS of up to 511. Each of
- * two LANES has a coordinator that runs one round at a time. A large or long
+ * Transactions take turns (fair_queue.h) and run in ROUNDS of up to 511. Each
+ * of two LANES has a coordinator that runs one round at a time. A large or long
  * transaction runs alone in the slow lane (lanes.c).
  *
  *   GATHERING <-> RUNNING   lock and fetch; run a pass (machine/txn/txn_run.h)

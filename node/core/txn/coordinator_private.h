@@ -23,6 +23,7 @@
 
 #include "node/core/order/deferred.h"
 #include "node/core/order/message_window.h"
+#include "node/core/request/fair_queue.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
@@ -48,6 +49,7 @@ enum {
 struct txn {
     struct deferred_request request;
     TAILQ_ENTRY(txn) in_queue;
+    struct fair_item turn;
     instant queued;
     instant postponed; /* when first postponed; 0 if not postponed */
     instant again;     /* earliest time of the next attempt */
@@ -240,7 +242,9 @@ struct coordinator {
  * other in the shard's list. */
 struct txn_lanes {
     struct coordinator quick, slow;
-    TAILQ_HEAD(, txn) queue;
+    TAILQ_HEAD(, txn) queue; /* oldest first */
+    struct fair_queue *turns;
+    bool has_slow;       /* the quick lane has met a transaction of the other */
     instant next_sweep;
     instant ends;        /* when to exit, once deposed; else 0 */
     duration last_round; /* duration of the previous transaction round */
@@ -358,18 +362,10 @@ void txn_participant_move(struct txn_participant *p,
 
 enum txn_lane lanes_choose(const struct shard *s, const struct txn *x);
 
-/* A pass over the queue. Set `next` to its first transaction, and the rest to
- * zero. Free `senders` afterward. */
-struct lanes_cursor {
-    struct txn *next;
-    /* Hash set of the senders whose further transactions have to wait. */
-    uint64_t *senders;
-    size_t size;
-};
-
+/* Begins a pass over the queue, which must not be empty. */
+void lanes_begin(const struct shard *s, const struct coordinator *c);
 /* Returns the next transaction that may run in the lane of `c`, or NULL. */
-struct txn *lanes_next(struct shard *s, const struct coordinator *c,
-                       struct lanes_cursor *at);
+struct txn *lanes_next(struct shard *s, const struct coordinator *c);
 /* Returns false if the round must do without `w`, because the slow lane has its
  * slot. Otherwise, records the slot as the round's. */
 bool lanes_claim(struct coordinator *c, const struct remote_wanted *w);

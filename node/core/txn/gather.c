@@ -136,26 +136,41 @@ static bool is_full(const struct coordinator *c, unsigned keys)
             (n >= MEMBERS_USUAL || keys >= NAMED_KEYS_USUAL));
 }
 
+static bool has_backlog(struct shard *s, const struct coordinator *c)
+{
+    const struct txn *x = TAILQ_FIRST(&c->lanes->queue);
+
+    if (c->lane == TXN_LANE_QUICK)
+        return lanes_next(s, c);
+    while (x && x->in_round)
+        x = TAILQ_NEXT(x, in_queue);
+    return x && (x->blocker || lanes_choose(s, x) == c->lane);
+}
+
 void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
                   struct effects *fx)
 {
-    struct lanes_cursor at = {.next = TAILQ_FIRST(&c->lanes->queue)};
     unsigned keys = 0;
     size_t bytes = 0;
     struct txn *x;
 
-    if (at.next && r->applied < r->lead_floor) {
+    if (TAILQ_EMPTY(&c->lanes->queue))
+        return;
+    if (r->applied < r->lead_floor) {
         coordinator_wake(s, TXN_AGAIN_MS);
         return;
     }
     if (waits_for_release(s, c))
         return;
-    while ((x = lanes_next(s, c, &at))) {
+    lanes_begin(s, c);
+    while ((x = lanes_next(s, c))) {
         if (is_answered(s, c, r, x, fx))
             continue;
         bytes += x->request.bytes;
-        if (c->round && (x->slow || bytes > TXN_QUICK_BYTES))
+        if (c->round && (x->slow || bytes > TXN_QUICK_BYTES)) {
+            fair_queue_promote(c->lanes->turns, &x->turn);
             break;
+        }
         if (!c->round)
             c->round = round_new(s, c, r, x->slow);
         c->round->members[c->round->n++] = x;
@@ -164,16 +179,14 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
          * then finds them while running it. */
         if (bytes <= TXN_QUICK_BYTES)
             keys += txn_want_declared(c->round->remote, &x->request.operation);
-        if (x->slow || c->lane == TXN_LANE_SLOW || is_full(c, keys))
+        if (fair_queue_take(c->lanes->turns, &x->turn) ||
+            c->lane == TXN_LANE_SLOW || is_full(c, keys))
             break;
     }
-    free(at.senders);
     if (!c->round)
         return;
     c->round->is_full = x != NULL;
-    c->round->has_backlog =
-        x &&
-        (!x->in_round || (at.next && lanes_choose(s, at.next) == c->lane));
+    c->round->has_backlog = x && (!x->in_round || has_backlog(s, c));
     peek_begin(s, c);
 }
 
@@ -463,6 +476,15 @@ static const char *fault_of(const struct shard *s,
     return NULL;
 }
 
+static instant last_arrival(const struct txn_round *round)
+{
+    instant last = {0};
+
+    for (unsigned i = 0; i < round->n; i++)
+        last.ms = MAX_OF(last.ms, round->members[i]->queued.ms);
+    return last;
+}
+
 static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
                      int64_t offset, struct effects *fx)
 {
@@ -489,7 +511,7 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
         .n = round->n, .tasks = xcalloc(round->n, sizeof(struct script_task))};
     run->time_us = round->time_us;
     run->quick_lane = c->lane == TXN_LANE_QUICK && !round->slow;
-    recount_limit_pass(s, r, run, round->members[round->n - 1]->queued);
+    recount_limit_pass(s, r, run, last_arrival(round));
     for (unsigned i = 0; i < round->n; i++)
         run->tasks[i] = (struct script_task){
             .operation = &round->members[i]->request.operation,
@@ -520,6 +542,9 @@ void gather_size_next_round(struct coordinator *c)
             MIN_OF(c->members_max * MEMBERS_GROWTH, (unsigned)TXN_ROUND_MAX);
     c->round->has_backlog |= run->done < run->n;
     bytes += (size_t)run->done * TXN_RUN_OUTCOME_BYTES;
+    if (run->done && run->done < run->n)
+        fair_queue_promote(c->lanes->turns,
+                           &c->round->members[run->done]->turn);
     if (run->done < run->n)
         c->members_fit = run->done;
     else if (c->round->has_backlog && bytes)
@@ -529,8 +554,9 @@ void gather_size_next_round(struct coordinator *c)
 
 /* Puts undecided transactions back to waiting, and moves the decided ones and
  * their tasks to the front. Returns how many are decided. */
-static unsigned keep_decided(struct shard *s, struct txn_round *round)
+static unsigned keep_decided(struct shard *s, const struct coordinator *c)
 {
+    struct txn_round *round = c->round;
     struct script_task *tasks = round->run.tasks;
     unsigned n = 0;
 
@@ -545,6 +571,8 @@ static unsigned keep_decided(struct shard *s, struct txn_round *round)
             continue;
         }
         x->in_round = false;
+        if (t.verdict == TASK_DEFERRED)
+            fair_queue_promote(c->lanes->turns, &x->turn);
         if (t.verdict != TASK_POSTPONED || lanes_block(round, x))
             continue;
         /* A group was excluded for clock skew. Retry the transaction alone, as
@@ -665,7 +693,7 @@ static void end_pass(struct shard *s, struct coordinator *c,
     next->outgrown |= run->next == STATUS_INCOMPLETE && run->outgrown;
     next->slow |= run->next == STATUS_INCOMPLETE && !run->outgrown;
     gather_size_next_round(c);
-    if (keep_decided(s, round) && recount_charge(r, run) &&
+    if (keep_decided(s, c) && recount_charge(r, run) &&
         admit_messages(s, round)) {
         txn_round_move(round, run->large ? TXN_STAGING : TXN_READY);
         flushall_after_pass(s, c, r, fx);

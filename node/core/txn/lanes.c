@@ -4,7 +4,7 @@
  * Both lanes take from one queue. A slow round CLAIMS each slot that it wants.
  * Quick rounds then leave that slot alone, so the slow round waits for at most
  * one of them. A quick transaction that needs it waits in the queue, without
- * locks, and no later transaction of the slow lane passes it.
+ * locks, and later slow transactions of other kinds do not pass it.
  *
  * Claims only avoid waiting. The participants keep the lanes' slots disjoint
  * (machine/state/locks.h), also after a change of coordinators. */
@@ -22,31 +22,6 @@ enum txn_lane lanes_choose(const struct shard *s, const struct txn *x)
 }
 
 /* ---- the queue ---- */
-
-static uint64_t sender_of(const struct txn *x)
-{
-    return MAX_OF(txn_sender(x), UINT64_C(1));
-}
-
-/* Returns the sender's place in the set, or the empty one where it belongs. */
-static uint64_t *place_of(const struct lanes_cursor *at, uint64_t sender)
-{
-    size_t i = (sender * UINT64_C(0x9e3779b97f4a7c15) >> 32) % at->size;
-
-    while (at->senders[i] && at->senders[i] != sender)
-        i = (i + 1) % at->size;
-    return &at->senders[i];
-}
-
-static void hold_sender(const struct shard *s, struct lanes_cursor *at,
-                        const struct txn *x)
-{
-    if (!at->senders) {
-        at->size = 2 * (size_t)s->coordinators->n_txns + 1;
-        at->senders = xcalloc(at->size, sizeof *at->senders);
-    }
-    *place_of(at, sender_of(x)) = sender_of(x);
-}
 
 static bool must_wait(struct shard *s, const struct txn_lanes *lanes,
                       const struct txn *x)
@@ -69,25 +44,64 @@ static bool must_wait(struct shard *s, const struct txn_lanes *lanes,
     return true;
 }
 
-struct txn *lanes_next(struct shard *s, const struct coordinator *c,
-                       struct lanes_cursor *at)
+void lanes_begin(const struct shard *s, const struct coordinator *c)
+{
+    const struct txn_lanes *l = c->lanes;
+
+    if (c->lane == TXN_LANE_SLOW)
+        fair_queue_rewind(l->turns);
+    else
+        fair_queue_begin(l->turns,
+                         instant_since(s->now, TAILQ_FIRST(&l->queue)->queued));
+}
+
+/* Returns the next transaction that is running or could run, in either lane. */
+static struct txn *next_ready(struct shard *s, struct txn_lanes *l)
+{
+    for (struct fair_item *turn; (turn = fair_queue_next(l->turns));) {
+        struct txn *x = CONTAINER_OF(turn, struct txn, turn);
+        l->has_slow |= !x->in_round && lanes_choose(s, x) == TXN_LANE_SLOW;
+        if (x->in_round || !must_wait(s, l, x))
+            return x;
+    }
+    return NULL;
+}
+
+/* A slow round could take the slots of quick transactions. So it waits for
+ * those that are running or have met one before, if they came earlier or their
+ * turn does. Those of its own kind are probably slow too: they would all be
+ * tried first, and time out meanwhile. */
+static struct txn *next_slow(struct shard *s, struct txn_lanes *l)
+{
+    struct txn *first, *x;
+    bool has_turn = false;
+
+    do
+        first = next_ready(s, l);
+    while (first &&
+           (first->in_round || lanes_choose(s, first) != TXN_LANE_SLOW));
+    if (!(l->has_slow = first))
+        return NULL;
+    for (fair_queue_rewind(l->turns); (x = next_ready(s, l));) {
+        has_turn |= x == first;
+        if ((x->in_round || x->blocker) && x->turn.kind != first->turn.kind &&
+            lanes_choose(s, x) == TXN_LANE_QUICK &&
+            (x->queued.ms < first->queued.ms || (x->blocker && !has_turn)))
+            return NULL;
+    }
+    return first;
+}
+
+struct txn *lanes_next(struct shard *s, const struct coordinator *c)
 {
     struct txn *x;
 
-    while ((x = at->next)) {
-        at->next = TAILQ_NEXT(x, in_queue);
-        if (at->senders && *place_of(at, sender_of(x)))
-            continue;
-        if (x->in_round || !must_wait(s, c->lanes, x)) {
-            if (!x->in_round && lanes_choose(s, x) == c->lane)
-                return x;
-            /* A slow round could take the slots of this earlier one. */
-            if (c->lane == TXN_LANE_SLOW)
-                return NULL;
-        }
-        hold_sender(s, at, x);
-    }
-    return NULL;
+    if (c->lane == TXN_LANE_SLOW)
+        return c->lanes->has_slow ? next_slow(s, c->lanes) : NULL;
+    do
+        x = next_ready(s, c->lanes);
+    while (x && (x->in_round || lanes_choose(s, x) != TXN_LANE_QUICK));
+    return x;
 }
 
 /* ---- slots ---- */

@@ -516,7 +516,7 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
     struct eval e = {0};
 
     begin(x, t, &e);
-    if (x->task && c->begun_ms >= SCRIPT_CONTEXT_QUICK_MS)
+    if (x->task && c->begun_ms >= SCRIPT_RUN_BATCH_MS)
         return false;
     script_context_stop(c, eval_decode_multi(t->operation, &e), NULL);
     c->long_answer_max = long_answer_max(r, &e);
@@ -528,6 +528,7 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
         t->verdict = TASK_DEFERRED;
     deferred_send_all(x);
     split_finish(x);
+    t->spent_ms = c->tools->spent_ms(c->tools->arg) - c->begun_ms;
     r->killed = r->lacks && r->slow && c->tools->killed(c->tools->arg);
     if (r->lacks && !PLANTED(GUESS_COUNTS)) {
         split_rollback(x); /* a record was missing, so it will run again */

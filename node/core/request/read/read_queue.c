@@ -6,6 +6,7 @@
 #include "node/core/request/forward/forwarding.h"
 #include "node/core/request/read/readpath.h"
 #include "node/core/request/replies.h"
+#include "node/core/request/script/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/progress.h"
 #include "proto/base/planted.h"
@@ -494,6 +495,7 @@ void read_queue_forget(struct shard *s, uint64_t conn, uint32_t sender)
     struct read_queue *q = s->read_queue;
 
     cancel_jobs(s, conn, sender);
+    script_queue_forget(s, conn, sender);
     forwarding_forget(s, conn, sender);
     for (unsigned scans = 0; scans < 2; scans++) {
         struct flow *f = find(q, conn, sender, hash_of(conn, sender, scans));

@@ -11,6 +11,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/script/script_private.h"
 #include "node/core/txn/participant.h"
+#include "node/core/txn/progress.h"
 #include "proto/base/path_count.h"
 #include "proto/call/copy_database.h"
 
@@ -111,6 +112,7 @@ static void answer(struct shard *s, struct script_request *x,
         replies_send_result(s, x->held->q.from, OP_EVAL, x->held->q.group,
                             false, r, fx);
     x->answered = true;
+    progress_report_entry(s, x->arrived);
 }
 
 static void note_locks(const struct replica *r, struct script_batch *batch)
@@ -346,6 +348,8 @@ static void settle_next(struct shard *s, struct script_request *x,
         script_request_free(s, x);
     } else if (h->next != STATUS_OK) {
         script_request_reject(s, x, h->next, fx);
+    } else {
+        fair_queue_promote(x->queue->turns, &x->turn);
     }
 }
 
@@ -441,6 +445,9 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
 
     batch->state = READY;
     wake(s, 0);
+    for (unsigned i = 0; i < batch->n; i++)
+        if (i < h->done || h->tasks[i].spent_ms)
+            fair_queue_charge(&batch->members[i]->turn, h->tasks[i].spent_ms);
     if (h->slow)
         end_slow_run(s, batch, fx);
     count_large_replies(s, h);

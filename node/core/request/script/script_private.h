@@ -6,13 +6,13 @@
 
 #include "node/core/order/deferred.h"
 #include "node/core/order/message_window.h"
+#include "node/core/request/fair_queue.h"
 #include "node/core/request/read/read_queue.h"
 #include "node/core/shard_state.h"
 #include "node/machine/calls/script/script_run.h"
 
 enum {
     SCRIPT_BATCH_MAX = 256,
-    BUCKETS = 1024,
     AGAIN_MS = 5, /* polling interval for conditions that raise no event */
     /* After this many conflicts, a script may delay other writes for
      * HOLD_FIRM_MS, even a full batch of them. */
@@ -21,7 +21,8 @@ enum {
 };
 
 struct script_request {
-    TAILQ_ENTRY(script_request) in_queue, in_bucket;
+    TAILQ_ENTRY(script_request) in_queue;
+    struct fair_item turn;
     struct group_queue *queue;
     struct deferred_request *held;
     struct script_batch *batch;   /* NULL while waiting */
@@ -68,6 +69,7 @@ struct group_queue {
     struct group_queue *next;
     uint32_t group;
     struct script_request_list all; /* oldest first */
+    struct fair_queue *turns;
     struct script_batch *batches;
     /* The batch that must end before the next one starts, or NULL. */
     struct script_batch *front;
@@ -89,7 +91,6 @@ struct group_queue {
 
 struct script_queue {
     struct group_queue *queues;
-    struct script_request_list buckets[BUCKETS]; /* by sender, oldest first */
     unsigned n;
     size_t bytes;
     uint64_t batches;

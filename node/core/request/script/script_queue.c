@@ -23,8 +23,6 @@ struct script_queue *script_queue_new(void)
 {
     struct script_queue *e = xcalloc(1, sizeof *e);
 
-    for (unsigned i = 0; i < BUCKETS; i++)
-        TAILQ_INIT(&e->buckets[i]);
     e->next = e->next_sweep = INSTANT_NEVER;
     return e;
 }
@@ -52,6 +50,7 @@ void script_queue_free(struct script_queue *e)
             free(x);
         }
         batches_free(g->batches);
+        fair_queue_free(g->turns);
         free(g);
     }
     batches_free(e->spent);
@@ -79,32 +78,32 @@ static struct group_queue *queue_of(const struct shard *s, uint32_t group)
 
 /* ---- senders ---- */
 
-static struct script_request_list *bucket_of(struct shard *s,
-                                             const struct script_request *x)
+static struct script_request *request_of(struct fair_item *turn)
 {
-    uint64_t h = x->held->q.from.conn * 31 + eval_sender(&x->held->operation);
-
-    return &s->evaluations->buckets[(h * 0x9e3779b97f4a7c15u >> 32) % BUCKETS];
+    return turn ? CONTAINER_OF(turn, struct script_request, turn) : NULL;
 }
 
-static bool same_sender(const struct script_request *a,
-                        const struct script_request *b)
+/* Returns the next script of the same sender, or NULL. */
+static struct script_request *later(const struct script_request *x)
 {
-    return a->queue == b->queue &&
-           a->held->q.from.conn == b->held->q.from.conn &&
-           eval_sender(&a->held->operation) == eval_sender(&b->held->operation);
+    return request_of(TAILQ_NEXT(&x->turn, link));
 }
 
-/* Returns true if the sender's earlier scripts are all finished or in
- * `batch`. */
-static bool is_next(struct script_request *x, const struct script_batch *batch)
+static bool is_senders_first(struct script_request *x)
 {
-    struct script_request *y = x;
+    return !TAILQ_PREV(&x->turn, fair_items, link);
+}
 
-    do
-        y = TAILQ_PREV(y, script_request_list, in_bucket);
-    while (y && !same_sender(x, y));
-    return !y || (batch && y->batch == batch);
+void script_queue_forget(struct shard *s, uint64_t conn, uint32_t sender)
+{
+    for (struct group_queue *g = s->evaluations->queues; g; g = g->next)
+        for (struct script_request *x =
+                 request_of(fair_queue_find(g->turns, conn, sender));
+             x; x = later(x))
+            if (x->source && !x->batch) {
+                x->job.cancelled = true;
+                s->evaluations->next_sweep = s->now;
+            }
 }
 
 /* ---- slow scripts ---- */
@@ -149,7 +148,7 @@ static bool waits_for_thread(struct shard *s, struct script_request *x)
         script_request_end_job(s, x, 0);
         return false;
     }
-    if (!is_next(x, NULL))
+    if (!is_senders_first(x))
         return true;
     if (x->job.state == JOB_IDLE) {
         x->job = (struct read_job){x->held->q.from, !x->source, on_admitted};
@@ -168,7 +167,7 @@ void script_request_free(struct shard *s, struct script_request *x)
 {
     read_queue_finish(s, &x->job, 0);
     TAILQ_REMOVE(&x->queue->all, x, in_queue);
-    TAILQ_REMOVE(bucket_of(s, x), x, in_bucket);
+    fair_queue_remove(x->queue->turns, &x->turn);
     s->evaluations->n--;
     s->evaluations->ended++;
     s->evaluations->waited_ms += instant_since(s->now, x->arrived).ms;
@@ -197,9 +196,8 @@ static void refuse_one(struct shard *s, struct script_request *x,
 
 void script_request_fail_later(struct shard *s, const struct script_request *x)
 {
-    for (struct script_request *y = TAILQ_NEXT(x, in_bucket); y;
-         y = TAILQ_NEXT(y, in_bucket))
-        y->must_refuse |= same_sender(x, y);
+    for (struct script_request *y = later(x); y; y = later(y))
+        y->must_refuse = true;
     shard_wake_by(&s->evaluations->next_sweep, s->now);
 }
 
@@ -261,6 +259,7 @@ void script_queue_submit(struct shard *s, struct replica *r,
         g = xcalloc(1, sizeof *g);
         *g = (struct group_queue){.next = e->queues, .group = r->group};
         TAILQ_INIT(&g->all);
+        g->turns = fair_queue_new();
         e->queues = g;
     }
     x = xcalloc(1, sizeof *x);
@@ -276,7 +275,9 @@ void script_queue_submit(struct shard *s, struct replica *r,
                    ? r->proposals.open.seq
                    : proposed_writes_last(s, q->from.conn, r);
     TAILQ_INSERT_TAIL(&g->all, x, in_queue);
-    TAILQ_INSERT_TAIL(bucket_of(s, x), x, in_bucket);
+    fair_queue_add(g->turns, &x->turn, q->from.conn,
+                   q->from.conn & ORIGIN_PEER ? eval_sender(q->operation) : 0,
+                   q->operation);
     e->n++;
     e->bytes += x->held->bytes;
     g->may_start = true;
@@ -310,11 +311,13 @@ static struct script_batch *batch_begin(struct shard *s,
 static void hold(struct shard *s, struct group_queue *g,
                  const struct replica *r)
 {
-    const struct script_request *first = g->front->members[0];
+    unsigned tries = 0;
 
-    if (!first->tries && instant_reached(s->now, g->contended))
+    for (unsigned i = 0; i < g->front->n; i++)
+        tries = MAX_OF(tries, g->front->members[i]->tries);
+    if (!tries && instant_reached(s->now, g->contended))
         return;
-    g->hold.firm = first->tries >= TRIES_FIRM;
+    g->hold.firm = tries >= TRIES_FIRM;
     g->hold.last = r->proposals.open.seq - proposals_open_empty(&r->proposals);
     g->hold.until =
         instant_add(s->now, MS(g->hold.firm ? HOLD_FIRM_MS : HOLD_MS));
@@ -326,10 +329,11 @@ static void hold(struct shard *s, struct group_queue *g,
 static void choose(struct shard *s, struct group_queue *g,
                    const struct replica *r)
 {
-    struct script_request *x;
+    struct script_request *x = TAILQ_FIRST(&g->all);
 
     g->may_start = false;
-    TAILQ_FOREACH(x, &g->all, in_queue) {
+    fair_queue_begin(g->turns, instant_since(s->now, x ? x->arrived : s->now));
+    while ((x = request_of(fair_queue_next(g->turns)))) {
         const struct script_request *first =
             g->front ? g->front->members[0] : NULL;
         x->locked &= x->releases == r->participant.releases;
@@ -349,7 +353,7 @@ static void choose(struct shard *s, struct group_queue *g,
             wake(s, AGAIN_MS);
             continue;
         }
-        if (waits_for_thread(s, x) || !is_next(x, x->slow ? NULL : g->front))
+        if (waits_for_thread(s, x) || (x->slow && !is_senders_first(x)))
             continue;
         if (x->slow && !x->tries)
             batch_begin(s, x);
@@ -357,8 +361,11 @@ static void choose(struct shard *s, struct group_queue *g,
             g->front = batch_begin(s, x);
         else if (!x->slow && x->held->q.keyspace == first->held->q.keyspace)
             join(g->front, x);
-        if (g->front &&
-            (g->front->n == SCRIPT_BATCH_MAX || g->front->members[0]->slow))
+        else
+            fair_queue_promote(g->turns, &x->turn);
+        if (g->front && x->batch == g->front &&
+            (fair_queue_take(g->turns, &x->turn) || x->slow ||
+             g->front->n == SCRIPT_BATCH_MAX))
             break;
     }
     if (g->front)
@@ -410,6 +417,15 @@ static bool is_in_burst(const struct shard *s, const struct script_request *x)
                budget(BUDGET_CLIENT_OUTPUT) / 2;
 }
 
+/* Returns true if `x` outlives its deadline. Refusing it would leave its
+ * outcome unknown, or discard the work of the others in its batch. */
+static bool may_be_late(const struct shard *s, const struct script_request *x)
+{
+    return (is_proposed(x) ||
+            (x->batch && x->batch->state != DRAINING && !x->slow)) &&
+           progress_in_group(s, x->queue->group);
+}
+
 /* Refuses the scripts that cannot wait any longer. */
 static void sweep(struct shard *s, struct group_queue *g, bool leads,
                   struct effects *fx)
@@ -425,12 +441,12 @@ static void sweep(struct shard *s, struct group_queue *g, bool leads,
         if ((x->must_refuse || !leads) && !is_proposed(x))
             refuse_one(s, x, STATUS_NOT_LEADER, fx);
         else if (x->job.cancelled && !is_proposed(x))
-            script_request_reject(s, x, read_queue_cancel_status(x->job.from),
+            script_request_reject(s, x,
+                                  read_queue_cancel_status(x->held->q.from),
                                   fx);
         else if (is_in_burst(s, x))
             script_request_reject(s, x, STATUS_BUSY, fx);
-        else if (instant_reached(s->now, deadline) &&
-                 !(is_proposed(x) && progress_in_group(s, g->group)))
+        else if (instant_reached(s->now, deadline) && !may_be_late(s, x))
             script_request_reject(
                 s, x, is_proposed(x) ? STATUS_UNKNOWN : STATUS_TIMEOUT, fx);
         else
@@ -519,6 +535,7 @@ void script_queue_turn(struct shard *s, struct effects *fx)
             continue;
         }
         *at = g->next;
+        fair_queue_free(g->turns);
         free(g);
     }
 }

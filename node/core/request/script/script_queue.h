@@ -1,7 +1,7 @@
 /* script_queue.h - runs scripts (proto/call/eval.h) at their group's leader.
  *
- * Scripts wait in arrival order and run in batches. The scripts of a batch run
- * one after another on a view of the store, on another thread
+ * Scripts take turns (fair_queue.h) and run in batches. The scripts of a batch
+ * run one after another on a view of the store, on another thread
  * (node/machine/calls/script/script_run.h). Their results become one entry.
  *
  *   DRAINING  until their senders' earlier writes are applied
@@ -65,6 +65,9 @@ void script_queue_write_refused(struct shard *s, uint32_t group, uint64_t conn);
 /* Clears `session->after` if it names a script that was answered without a log
  * entry, and which the state machine therefore does not know. */
 void script_queue_resolve_after(struct shard *s, struct session *session);
+
+/* Cancels the waiting read-only scripts of a client that has left. */
+void script_queue_forget(struct shard *s, uint64_t conn, uint32_t sender);
 
 /* Queues a copy of an OP_EVAL on the group's leader, or refuses it. */
 void script_queue_submit(struct shard *s, struct replica *r,

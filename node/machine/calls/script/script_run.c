@@ -317,11 +317,12 @@ static bool run_task(struct running *x, struct script_task *t)
     c->messages = &t->messages;
     c->begun_ms = x->tools->spent_ms(x->tools->arg);
     if (x->r->done &&
-        (c->begun_ms >= SCRIPT_CONTEXT_QUICK_MS ||
+        (c->begun_ms >= SCRIPT_RUN_BATCH_MS ||
          scratch_host_bytes(x->scratch) > SCRIPT_RUN_QUICK_BYTES / 2))
         return false;
     scratch_host_begin_script(x->scratch);
     execute_task(x, t, &e);
+    t->spent_ms = x->tools->spent_ms(x->tools->arg) - c->begun_ms;
     /* No task may follow an aborted script, because it would see that script's
      * discarded writes. */
     return (!c->stop || (handle_stop(x, t) && !rejects_without_entry(x, t))) &&

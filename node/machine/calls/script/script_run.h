@@ -24,6 +24,7 @@
 enum {
     SCRIPT_RUN_QUICK_BYTES = 16 << 20, /* memory for a run's records */
     SCRIPT_RUN_SLOW_BYTES = 128 << 20,
+    SCRIPT_RUN_BATCH_MS = 30, /* after so long, a run starts no further task */
 };
 
 struct remote;
@@ -49,6 +50,7 @@ struct script_task {
     const char *fault; /* cross-group: error to fail with, or NULL */
 
     /* Results: */
+    uint64_t spent_ms; /* even if it did not finish */
     /* Set only for cross-group transactions (txn_run.h), where `exec` holds the
      * task's reply. */
     enum task_verdict verdict;

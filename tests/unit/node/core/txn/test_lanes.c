@@ -96,7 +96,9 @@ CROSSING_TEST(waiting_transactions_cost_no_rounds)
     trial_run(&sim, 200);
     assert_false(slow->answered);
     assert_in_range(r->applied - applied, 0, 1);
-    assert_string_equal(text_of(&told[300]), "[301 301]");
+    for (unsigned i = 1; i <= 300; i++)
+        text_of(&told[i]);
+    assert_string_equal(soon(increment(2, Y)), "[302 302]");
 }
 
 CROSSING_TEST(quick_rounds_do_not_starve_a_slow_one)

@@ -425,6 +425,29 @@ SCRIPTING_TEST(slow_read_only_scripts_end_when_their_clients_leave)
     assert_in_range(answered, HERD - READ_QUEUE_JOBS_MIN, HERD);
 }
 
+/* Would break: they keep the group busy for clients that have left, or scripts
+ * that may write are dropped with them. */
+SCRIPTING_TEST(quick_read_only_scripts_end_when_their_clients_leave)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        struct sim_node *n = i ? leader : follower;
+        const unsigned first = n_asked;
+        unsigned cancelled = 0;
+        struct told *writes;
+
+        send_herd(n, "dr", READS);
+        writes = script(n, HERD, "rw");
+        forget_herd(n);
+        read_queue_forget(n->loops[0].shard,
+                          UINT64_C(1) << 32 | (FIRST_PLACE + HERD), 0);
+        wait_for_all();
+        for (unsigned k = first; k < first + HERD; k++)
+            cancelled += told[k].status == STATUS_CANCELLED;
+        assert_in_range(cancelled, HERD / 2, HERD);
+        assert_int_equal(number_of(writes), i + 1);
+    }
+}
+
 SCRIPTING_TEST(a_slow_script_that_may_write_outlives_its_client)
 {
     for (unsigned i = 0; i < 6; i++)
