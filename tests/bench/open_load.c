@@ -311,7 +311,9 @@ static void open_library(struct connection *c)
 
     snprintf(endpoint, sizeof endpoint, "127.0.0.1:%d", atoi(target));
     options.endpoints = endpoint;
-    options.timeout = 3600000; /* only --patience gives up */
+    /* The node learns the timeout, but only give_up_if_late() acts on it. */
+    options.timeout =
+        patience > 0 && c < all + n ? (unsigned)(patience * 2000) : 3600000;
     c->library = malloc(sizeof *c->library);
     require(c->library, "out of memory");
     *c->library = (struct library){

@@ -12,6 +12,7 @@ import re
 import subprocess
 import sys
 import tempfile
+import time
 from argparse import Namespace
 from pathlib import Path
 from typing import NamedTuple
@@ -162,6 +163,8 @@ def measure(o: Namespace, side: Side, port: str,
                              terms(side) - before, peak_mib(side))
         print(name, side.name, port, multiple, burst, file=sys.stderr,
               flush=True)
+        if after and after[0].slow_seconds >= o.recovery:
+            time.sleep(3)  # or the next row would measure this backlog
     peak = max(capacity, *(row.burst.rate for row in rows.values()))
     return [[
         name, side.name, port, f"{capacity:,.0f}",
