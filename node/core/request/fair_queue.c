@@ -13,6 +13,7 @@ enum {
     LEAST_US = 10,          /* most runs are too short to be measured */
     MOST_MS = 100,          /* longer runs take place beside the batches */
     SAMPLES_MAX = 512,
+    SAMPLED_US = 2 * FAIR_QUEUE_BATCH_US,
     LONG_WAIT_MS = 50,
 };
 
@@ -291,7 +292,7 @@ void fair_queue_charge(struct fair_item *x, uint64_t ms)
     const uint64_t us = MIN_OF(ms, (uint64_t)MOST_MS) * 1000 + LEAST_US;
 
     if (k->samples > 1 &&
-        (k->samples >= SAMPLES_MAX || k->sample_us > 2 * FAIR_QUEUE_BATCH_US)) {
+        (k->samples >= SAMPLES_MAX || k->sample_us > SAMPLED_US)) {
         k->sample_us = k->sample_us / k->samples * (k->samples / 2);
         k->samples /= 2;
     }
