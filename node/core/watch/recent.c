@@ -81,7 +81,7 @@ static struct recent_chunk *room_for(struct recent *h, size_t size,
     return c;
 }
 
-static bool too_large(const struct watch_event *e, size_t bytes_max)
+bool recent_is_too_large(const struct watch_event *e, size_t bytes_max)
 {
     return ROW_HEADER + watch_event_bytes(e) > bytes_max / 4;
 }
@@ -104,7 +104,8 @@ struct watch_event recent_event(const struct change *c, size_t bytes_max)
 
     /* Documents must not cost other watches anything. */
     watch_event_limit(&plain, CONTENT_PREVIOUS);
-    if (plain.flags & WATCH_HAD_PREVIOUS && too_large(&plain, bytes_max)) {
+    if (plain.flags & WATCH_HAD_PREVIOUS &&
+        recent_is_too_large(&plain, bytes_max)) {
         e.flags = WATCH_HAD_LARGE;
         e.previous = slice_of(NULL, 0);
     }
@@ -122,15 +123,15 @@ struct recent_place recent_add(struct recent *h, const struct change *c,
     size_t bytes;
 
     assert(c->version >= h->through);
-    if (too_large(&e, bytes_max))
+    if (recent_is_too_large(&e, bytes_max))
         watch_event_limit(&e, CONTENT_PREVIOUS);
-    if (too_large(&e, bytes_max) || c->type == LAYOUT_TYPE_PAGED) {
+    if (recent_is_too_large(&e, bytes_max) || c->type == LAYOUT_TYPE_PAGED) {
         e.value = e.previous = slice_of(NULL, 0);
         e.flags = ONLY_KEY;
     }
     /* Not even a key fits into the least that is ever kept: a test's. Then
      * neither does the rest of a transaction. */
-    if (too_large(&e, bytes_max) || c->version <= h->begin) {
+    if (recent_is_too_large(&e, bytes_max) || c->version <= h->begin) {
         recent_reset(h, c->version);
         return gone;
     }

@@ -54,6 +54,8 @@ void recent_trim(struct recent *h, size_t bytes);
 /* The change as it is kept, and told: what was before is left out where the
  * event is too large with it (WATCH_HAD_LARGE). Borrows `c`'s bytes. */
 struct watch_event recent_event(const struct change *c, size_t bytes_max);
+/* Returns true if the history cannot keep all of `e`. */
+bool recent_is_too_large(const struct watch_event *e, size_t bytes_max);
 /* One more change; versions never decrease. Nothing is kept beyond `bytes_max`.
  * Gives the place before it. */
 struct recent_place recent_add(struct recent *h, const struct change *c,

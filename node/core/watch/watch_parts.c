@@ -12,15 +12,31 @@
 #include "proto/levels.h"
 #include "proto/merge/txn_merge.h"
 
+enum {
+    /* What sending a part costs besides its bytes, in a turn and a window. */
+    PART_TURN_BYTES = 4096,
+    PART_WINDOW_BYTES = 512,
+    /* Several parts share a window. HTTP sends one without a pause. */
+    WINDOW_PART_BYTES = WATCH_WINDOW_BYTES / 8,
+    /* A part holds its window no longer: the clients of a relay share one. */
+    WINDOW_MS = 1000,
+};
+
+/* No client takes a node for silent this soon. */
+static constexpr uint32_t QUIET_MS = 700;
+
 /* Read the history up to the end or as far as this turn allows. False: it is
  * not kept any more. */
 static bool catch_up(struct shard *s, struct watch *w, size_t *left)
 {
     const struct recent *h = &w->replica->watched->recent;
+    const size_t part_max = watch_queue_has_window(&w->ticket)
+                                ? WINDOW_PART_BYTES
+                                : WATCH_PART_BYTES_MAX;
     struct watch_event e;
     uint32_t keyspace;
 
-    while (w->out.size < WATCH_PART_BYTES_MAX && *left) {
+    while (w->out.size < part_max && *left) {
         struct recent_place before = w->at;
         struct watch_event told;
         enum recent_read kind = recent_next(h, &w->at, &keyspace, &e);
@@ -29,6 +45,7 @@ static bool catch_up(struct shard *s, struct watch *w, size_t *left)
             return stream_reads_enter(w);
         case RECENT_END:
             w->state = WATCH_LIVE;
+            watch_enlist(w);
             return true;
         case RECENT_EVENT:
         case RECENT_LARGE:
@@ -126,23 +143,28 @@ static void tell(struct shard *s, struct watch *w, struct effects *fx)
         watch_part_begin(&w->out);
         watch_account(s->watches, 0, w->out.cap);
     }
-    w->after = through_of(w);
+    w->sent = w->after = through_of(w);
     watch_part_end(&w->out, 0, w->after, w->replica->applied_clock_ms,
                    w->out_events);
     w->sending = w->out;
     w->out = empty;
     w->out_events = 0;
+    watch_queue_charge(&s->watches->queue, &w->ticket,
+                       PART_WINDOW_BYTES + w->sending.size);
     part_out(s, w, fx);
 }
 
 /* The first part says where the watch begins, and nothing else: from there the
- * client can go on, whatever happens. */
-static void greet(struct shard *s, struct watch *w, struct effects *fx)
+ * client can go on, whatever happens. A watch that waits for its turn repeats
+ * its position, or its client would take the node for silent. */
+static void tell_position(struct shard *s, struct watch *w, struct effects *fx)
 {
+    const size_t before = w->sending.cap;
+
     watch_part_begin(&w->sending);
-    watch_account(s->watches, 0, w->sending.cap);
-    watch_part_end(&w->sending, 0, w->after, w->replica->applied_clock_ms, 0);
-    if (w->follows)
+    watch_account(s->watches, before, w->sending.cap);
+    watch_part_end(&w->sending, 0, w->sent, w->replica->applied_clock_ms, 0);
+    if (w->follows && !w->greeted)
         watch_part_owned(&w->sending, 0, w->owned);
     part_out(s, w, fx);
 }
@@ -156,6 +178,8 @@ static bool progress_due(const struct shard *s, const struct watch *w)
 static void look_at(struct shard *s, struct watch *w, size_t *left,
                     struct effects *fx)
 {
+    const size_t live = w->ticket.rank == RANK_FEW ? 0 : w->out.size;
+
     if (w->state == WATCH_ENDED) {
         assert(!w->replica);
         if (!w->in_flight)
@@ -165,7 +189,9 @@ static void look_at(struct shard *s, struct watch *w, size_t *left,
     if (w->in_flight || (w->waits && w->from_now))
         return; /* marked again when that ends */
     if (!w->greeted) {
-        greet(s, w, fx);
+        w->sent = w->after;
+        w->ticket.rank = RANK_OTHER;
+        tell_position(s, w, fx);
         return;
     }
     if ((w->state == WATCH_BEHIND && !catch_up(s, w, left)) ||
@@ -176,26 +202,46 @@ static void look_at(struct shard *s, struct watch *w, size_t *left,
     if (w->state == WATCH_STORED && !w->out_events)
         stream_reads_request(&s->watches->reads, w);
     if (w->out_events || progress_due(s, w)) {
+        *left -= MIN_OF(*left, live);
         tell(s, w, fx);
     } else if (w->state == WATCH_BEHIND && !w->lacks_room) {
         watch_wake(s, w); /* a turn allows no more */
     }
+    if (w->state == WATCH_LIVE)
+        w->ticket.rank = RANK_OTHER;
 }
 
-static void tick(struct shard *s)
+static void tick(struct shard *s, struct effects *fx)
 {
+    struct watches *x = s->watches;
+    unsigned marks = WATCH_TURN_BYTES / PART_TURN_BYTES;
     instant next = INSTANT_NEVER;
 
-    for (unsigned i = 0; i < s->n_replicas; i++)
-        for (struct watch *w = LIST_FIRST(&s->replicas[i]->watched->all); w;
-             w = LIST_NEXT(w, link)) {
-            instant due = instant_add(w->told_at, MS(w->progress_ms));
-            if (instant_reached(s->now, due))
-                watch_wake(s, w);
-            else
-                next = instant_min(next, due);
+    for (struct watch *w = LIST_FIRST(&x->all); w; w = LIST_NEXT(w, all_link)) {
+        const bool queued = w->ticket.waits_in && w->ticket.rank != RANK_FEW;
+        const duration quiet = MS(MAX_OF(w->progress_ms, QUIET_MS));
+        const instant due = queued
+                                ? instant_add(w->taken_at, quiet)
+                                : instant_add(w->told_at, MS(w->progress_ms));
+
+        if (w->ticket.charge &&
+            instant_since(s->now, w->told_at).ms >= WINDOW_MS)
+            watch_queue_charge(&x->queue, &w->ticket, 0);
+        if (w->state == WATCH_ENDED || w->in_flight)
+            continue;
+        if (!instant_reached(s->now, due)) {
+            shard_wake_by(&next, due);
+        } else if (!queued) {
+            watch_wake(s, w);
+        } else if (marks) {
+            marks--;
+            tell_position(s, w, fx);
+        } else {
+            next = s->now;
         }
-    s->watches->next_progress = next;
+    }
+    /* Many watches share their ticks, because each tick looks at them all. */
+    x->next_progress.ms = MAX_OF(next.ms, s->now.ms + x->count / 512);
 }
 
 /* Is there room again for those that wait for it? */
@@ -217,20 +263,20 @@ static void tell_of_room(struct shard *s)
 
 void watches_turn(struct shard *s, struct effects *fx)
 {
-    size_t left = WATCH_TURN_BYTES;
-    struct watch *list;
+    struct watch_ticket *t;
 
+    s->watches->matched = 0;
     if (room_is_back(s))
         tell_of_room(s);
     if (instant_reached(s->now, s->watches->next_progress))
-        tick(s);
-    list = s->watches->dirty;
-    s->watches->dirty = NULL;
-    while (list) {
-        struct watch *w = list;
-        list = w->dirty_next;
-        w->dirty = false;
-        look_at(s, w, &left, fx);
+        tick(s, fx);
+    for (enum watch_rank rank = 0; rank < WATCH_RANKS; rank++) {
+        size_t left = WATCH_TURN_BYTES;
+        while (left && (t = watch_queue_next(&s->watches->queue, rank))) {
+            const unsigned before = fx->n;
+            look_at(s, CONTAINER_OF(t, struct watch, ticket), &left, fx);
+            left -= MIN_OF(left, (size_t)(fx->n - before) * PART_TURN_BYTES);
+        }
     }
     stream_reads_turn(s, fx);
     flush_views_turn(s, fx);
@@ -238,7 +284,8 @@ void watches_turn(struct shard *s, struct effects *fx)
 
 bool watches_want_turn(const struct shard *s)
 {
-    return s->watches->dirty || room_is_back(s) || stream_reads_want_turn(s);
+    return watch_queue_is_ready(&s->watches->queue) || room_is_back(s) ||
+           stream_reads_want_turn(s);
 }
 
 instant watches_wake_at(const struct shard *s)
@@ -254,6 +301,8 @@ void watches_on_taken(struct shard *s, const struct event *e)
 
     assert(w->in_flight);
     w->in_flight = false;
+    w->taken_at = s->now;
+    watch_queue_charge(&s->watches->queue, &w->ticket, 0);
     watch_clear(s, &w->sending);
     shard_wake_by(&s->watches->next_progress,
                   instant_add(w->told_at, MS(w->progress_ms)));

@@ -4,8 +4,10 @@
 
 #include "node/core/watch/watches.h"
 
-/* Makes the next watches_turn() look at `w`. */
+/* Makes watches_turn() look at `w`, in its turn. */
 void watch_wake(struct shard *s, struct watch *w);
+/* Makes changes find `w`, unless they already do. */
+void watch_enlist(struct watch *w);
 
 /* These end `w` and tell its client why. It is freed in a later turn. */
 void watch_end(struct shard *s, struct watch *w, enum status why,

@@ -28,6 +28,7 @@ struct watches *watches_new(void)
     x->next_progress = INSTANT_NEVER;
     x->next_remember = INSTANT_NEVER;
     stream_reads_init(&x->reads);
+    watch_queue_init(&x->queue);
     return x;
 }
 
@@ -38,18 +39,34 @@ struct watched *watched_new(void)
 
 static struct watch_list *bucket_of(struct shard *s, uint64_t conn)
 {
-    uint64_t h = conn * UINT64_C(0x9e3779b97f4a7c15);
-
-    return &s->watches->buckets[h >> 32 & (WATCH_BUCKETS - 1)];
+    return &s->watches->buckets[watch_bucket(conn)];
 }
 
 void watch_wake(struct shard *s, struct watch *w)
 {
-    if (w->dirty)
-        return;
-    w->dirty = true;
-    w->dirty_next = s->watches->dirty;
-    s->watches->dirty = w;
+    if (!w->greeted || w->state == WATCH_ENDED)
+        w->ticket.rank = RANK_FEW; /* these take no time */
+    watch_queue_add(&s->watches->queue, &w->ticket);
+}
+
+void watch_enlist(struct watch *w)
+{
+    if (!w->indexed)
+        watch_index_add(&w->replica->watched->index, &w->range);
+    if (w->steps && !w->in_steps)
+        LIST_INSERT_HEAD(&w->replica->watched->with_steps, w, steps_link);
+    w->indexed = true;
+    w->in_steps = w->steps;
+}
+
+/* Takes `w` out of the list for steps, or out of the index. */
+static void delist(struct watch *w, bool steps)
+{
+    if (steps && w->in_steps)
+        LIST_REMOVE(w, steps_link);
+    else if (!steps && w->indexed)
+        watch_index_remove(&w->replica->watched->index, &w->range);
+    *(steps ? &w->in_steps : &w->indexed) = false;
 }
 
 void watch_clear(struct shard *s, struct buf *b)
@@ -67,6 +84,7 @@ void watch_discard(struct shard *s, struct watch *w)
     watch_account(s->watches, w->stored.key.cap, 0);
     s->watches->count--;
     LIST_REMOVE(w, all_link);
+    watch_queue_leave(&s->watches->queue, &w->ticket);
     buf_release(&w->out);
     buf_release(&w->sending);
     buf_release(&w->stored.key);
@@ -83,11 +101,10 @@ static void watch_leave(struct shard *s, struct watch *w)
         return;
     w->state = WATCH_ENDED;
     stream_reads_cancel(&s->watches->reads, w);
-    watch_index_remove(&d->index, &w->range);
+    delist(w, false);
+    delist(w, true);
     LIST_REMOVE(w, link);
     LIST_REMOVE(w, conn_link);
-    if (w->steps)
-        LIST_REMOVE(w, steps_link);
     d->count--;
     d->wants_previous -= w->previous;
     d->wants_documents -= w->documents;
@@ -280,6 +297,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     w = xcalloc(1, sizeof *w);
     w->replica = r;
     w->from = from;
+    w->ticket.group = r->group;
     w->progress_ms = m.progress_ms;
     set_flags(w, m.flags);
     w->key_slot = move_marks_slot(keyspace, &m);
@@ -293,9 +311,9 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     set_range(w, keyspace, &m);
     w->settles = m.flags & WATCH_SETTLED ? r->applied : 0;
     w->waits = must_wait(s, r, w);
-    if (w->steps)
-        LIST_INSERT_HEAD(&d->with_steps, w, steps_link);
-    watch_index_add(&d->index, &w->range);
+    watch_enlist(w);
+    watch_queue_join(&s->watches->queue, &w->ticket,
+                     from.tag & WATCH_TAG_GATEWAY ? UINT64_MAX : from.conn);
     LIST_INSERT_HEAD(&d->all, w, link);
     LIST_INSERT_HEAD(&s->watches->all, w, all_link);
     LIST_INSERT_HEAD(bucket_of(s, from.conn), w, conn_link);
@@ -349,34 +367,80 @@ void watch_append(struct shard *s, struct watch *w,
     watch_account(s->watches, before, w->out.cap);
 }
 
+static void fall_behind(struct shard *s, struct watch *w,
+                        struct recent_place place)
+{
+    w->state = WATCH_BEHIND;
+    w->at = place;
+    watch_wake(s, w);
+}
+
+/* The watches that one change concerns. */
 struct matching {
-    struct shard *shard;
-    struct watch_event event;
     struct recent_place place;
+    struct watch *first;
+    unsigned count;
 };
 
 static void on_match(void *arg, struct watch_range *range)
 {
     struct matching *m = arg;
     struct watch *w = CONTAINER_OF(range, struct watch, range);
-    struct watch_event e;
 
-    if (w->state != WATCH_LIVE || m->event.version <= w->after ||
-        (m->event.kind == CHANGE_DEED && !w->key_events))
-        return;
-    e = watch_filter_of(w, &m->event);
-    if ((!w->keys_only && watch_filter_is_unlisted(w, &m->event)) ||
-        !watch_has_room(m->shard, w, &e) ||
+    w->match_next = m->first;
+    m->first = w;
+    m->count++;
+}
+
+/* Adds `event` to the next part of a LIVE watch, and returns its size there.
+ * Returns 0 if the watch must read it from the history. */
+static size_t append_live(struct shard *s, struct watch *w,
+                          const struct watch_event *event)
+{
+    const struct watch_event e = watch_filter_of(w, event);
+
+    if ((!w->keys_only && watch_filter_is_unlisted(w, event)) ||
+        !watch_has_room(s, w, &e) ||
         (w->out.size &&
          w->out.size + watch_event_bytes(&e) > WATCH_LIVE_BYTES_MAX) ||
-        (w->in_flight && m->shard->watches->bytes > WATCH_SHARD_BYTES)) {
-        w->state = WATCH_BEHIND;
-        w->at = m->place;
-        watch_wake(m->shard, w);
-        return;
+        (w->in_flight && s->watches->bytes > WATCH_SHARD_BYTES))
+        return 0;
+    watch_append(s, w, &e);
+    watch_wake(s, w);
+    return watch_event_bytes(&e);
+}
+
+/* A crowd leaves memory for new watches. It has no budget for an event that the
+ * history lacks, since falling behind that ends a watch. */
+static void offer(struct shard *s, const struct matching *m,
+                  struct watch_event e, size_t bytes_max)
+{
+    enum { MATCH_BYTES = 32 }; /* what a match costs besides its copy */
+    const bool crowd = m->count > WATCH_FEW, step = e.kind == CHANGE_STEP;
+    const bool limited = crowd && !recent_is_too_large(&e, bytes_max);
+    struct watches *x = s->watches;
+
+    for (struct watch *w = m->first; w; w = w->match_next) {
+        size_t bytes = 0;
+        const bool spent = limited && (x->matched >= WATCH_TURN_BYTES ||
+                                       x->bytes >= WATCH_SHARD_BYTES / 2);
+        const bool wanted = e.kind != CHANGE_DEED || w->key_events;
+
+        if (!step && (wanted || spent))
+            w->ticket.rank =
+                MAX_OF(w->ticket.rank, crowd ? RANK_CROWD : RANK_FEW);
+        if (w->state == WATCH_LIVE && e.version > w->after &&
+            (wanted || spent)) {
+            bytes = spent ? 0 : append_live(s, w, &e);
+            if (!bytes)
+                fall_behind(s, w, m->place);
+        } else if (w->ticket.waits_in) {
+            watch_wake(s, w); /* with its new rank */
+        }
+        x->matched += crowd ? MATCH_BYTES + bytes : 0;
+        if (crowd && w->state != WATCH_LIVE)
+            delist(w, step);
     }
-    watch_append(m->shard, w, &e);
-    watch_wake(m->shard, w);
 }
 
 static size_t recent_bytes_max(const struct shard *s)
@@ -415,14 +479,10 @@ void watches_listed(struct shard *s, struct replica *r)
 static void on_keyless(struct shard *s, struct watched *d,
                        const struct change *c, struct recent_place place)
 {
-    for (struct watch *w = LIST_FIRST(&d->all); w; w = LIST_NEXT(w, link)) {
-        if (w->state != WATCH_LIVE || w->range.keyspace != c->keyspace ||
-            (c->kind == CHANGE_END && !w->ends))
-            continue;
-        w->state = WATCH_BEHIND;
-        w->at = place;
-        watch_wake(s, w);
-    }
+    for (struct watch *w = LIST_FIRST(&d->all); w; w = LIST_NEXT(w, link))
+        if (w->state == WATCH_LIVE && w->range.keyspace == c->keyspace &&
+            (c->kind != CHANGE_END || w->ends))
+            fall_behind(s, w, place);
 }
 
 void watches_changed(struct shard *s, struct replica *r,
@@ -430,17 +490,15 @@ void watches_changed(struct shard *s, struct replica *r,
 {
     struct watched *d = r->watched;
     size_t bytes_max = recent_bytes_max(s);
-    struct matching m = {.shard = s};
 
     for (unsigned i = 0; i < n; i++) {
         const struct change *c = &changes[i];
-        m.place = recent_add(&d->recent, c, bytes_max);
+        struct matching m = {.place = recent_add(&d->recent, c, bytes_max)};
         if (change_is_flush(c->kind, c->key))
             flush_views_applied(s, r, c->version);
         if (c->kind == CHANGE_STEP) {
             struct watch *w;
             d->has_steps = true;
-            m.event = recent_event(c, bytes_max);
             LIST_FOREACH(w, &d->with_steps, steps_link)
                 if (w->range.keyspace == c->keyspace &&
                     !change_is_bound(c->kind, c->value.size))
@@ -448,9 +506,10 @@ void watches_changed(struct shard *s, struct replica *r,
         } else if (!c->key.size) {
             on_keyless(s, d, c, m.place);
         } else if (d->count) {
-            m.event = recent_event(c, bytes_max);
             watch_index_find(&d->index, c->keyspace, c->key, on_match, &m);
         }
+        if (m.count)
+            offer(s, &m, recent_event(c, bytes_max), bytes_max);
     }
     recent_reached(&d->recent, machine_version(&r->machine, r->applied));
     if (r->apply.steps[r->apply.step].reowned)
@@ -499,11 +558,8 @@ void watches_moved(struct shard *s, struct replica *r, struct effects *fx)
         if (!w->greeted && w->of_owner &&
             !slots_own(r->slots, (uint16_t)w->key_slot))
             watch_end(s, w, STATUS_MOVED, fx);
-        if (w->state != WATCH_LIVE)
-            continue;
-        w->state = WATCH_BEHIND;
-        w->at = place;
-        watch_wake(s, w);
+        if (w->state == WATCH_LIVE)
+            fall_behind(s, w, place);
     }
     buf_release(&value);
 }

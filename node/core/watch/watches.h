@@ -21,6 +21,10 @@
  * else's time. Only while all parts together are WATCH_FULL_BYTES do large
  * events wait in the history for everybody.
  *
+ * A turn has a budget for matching the changes that concern more than WATCH_FEW
+ * watches. Beyond it they fall BEHIND, and leave the index until they have
+ * caught up. Parts are filled and sent in turn (watch_queue.h).
+ *
  * One that asks what was before, from now on, begins when its group lists that
  * (remember.c); until then it waits. When it comes to a change of its range
  * that was not listed so, it is COMPACTED; so is one that is BEHIND when it
@@ -41,6 +45,7 @@
 #include "node/core/watch/recent.h"
 #include "node/core/watch/stream_reads.h"
 #include "node/core/watch/watch_index.h"
+#include "node/core/watch/watch_queue.h"
 #include "node/machine/history/event_row.h"
 
 struct replica;
@@ -50,8 +55,8 @@ enum {
     WATCHES_MAX = 20000,              /* of a shard */
     WATCH_LIVE_BYTES_MAX = 64 * 1024, /* wait while a part is on its way */
     WATCH_SMALL_BYTES = 4096,
-    WATCH_TURN_BYTES = 2 << 20,       /* of history read in one turn */
-    WATCH_BUCKETS = 256,              /* by connection; a power of two */
+    /* Of matching, and of each rank's reading and sending, in one turn. */
+    WATCH_TURN_BYTES = 2 << 20,
 };
 
 /* Of all watches of a shard. At the second, parts are small, or wait. */
@@ -66,7 +71,8 @@ struct watch {
     LIST_ENTRY(watch) conn_link;       /* of its connection's bucket */
     LIST_ENTRY(watch) all_link;        /* of the shard's list */
     LIST_ENTRY(watch) steps_link;
-    struct watch *dirty_next;
+    struct watch *match_next;
+    struct watch_ticket ticket;
     struct replica *replica;
     struct origin from;
     enum watch_state state;
@@ -87,9 +93,11 @@ struct watch {
     bool from_now;
     uint64_t settles;         /* locks taken up to this log index delay it */
     bool lacks_room;          /* for its next event */
-    bool greeted, in_flight, dirty;
+    bool indexed, in_steps;   /* both hold while it is LIVE and wants them */
+    bool greeted, in_flight;
     uint32_t progress_ms;
-    uint64_t after;           /* has been told everything up to here */
+    uint64_t after;           /* has been told everything up to here, */
+    uint64_t sent;            /* ... or here, apart from `out` */
     struct recent_place at;  /* of BEHIND */
     struct buf out, sending;  /* parts; `out` begins with its header */
     uint32_t out_events;
@@ -106,13 +114,14 @@ struct watch {
     } stored;
     uint8_t *bounds;          /* range.begin and .end point into it */
     size_t bounds_size;
-    instant told_at;
+    instant told_at, taken_at;
 };
 
 struct watches {
     LIST_HEAD(watch_list, watch) buckets[WATCH_BUCKETS];
     struct watch_list all;    /* also those that have ended */
-    struct watch *dirty;      /* to look at when the turn ends */
+    struct watch_queue queue; /* to look at when a turn ends */
+    size_t matched;           /* bytes, for crowds in this turn */
     unsigned count;           /* of `all` */
     size_t bytes;             /* of parts and bounds */
     bool lack_room;           /* some of them may */

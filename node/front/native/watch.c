@@ -7,12 +7,14 @@
  * connections stay below that.
  *
  * A part is taken when what waits for the client is less than WATCH_PENDING:
- * one that does not read gets no further parts, and falls behind. */
+ * one that does not read gets no further parts, and falls behind. While the
+ * loop's output memory is short, nothing may wait. */
 #include "node/front/native/relay.h"
 #include "node/shell/post.h"
 
 #include <stdlib.h>
 
+#include "node/core/watch/watch_queue.h"
 #include "proto/codec/codec.h"
 #include "proto/op/watch.h"
 #include "rpc/types.h"
@@ -85,6 +87,7 @@ enum status watch_ask(struct client *c, struct origin from, instant deadline,
     leader = relay ? shard_leader_node(l->shard, group) : 0;
     if (leader && leader != l->node->id)
         return relay_watch(c, from.id, group, scope, payload, why);
+    q.from.tag |= c->in_process ? WATCH_TAG_GATEWAY : 0;
     authorize_begin_watch(l, &q, scope, loop_of(l->node, group));
     return STATUS_OK;
 }
@@ -123,6 +126,12 @@ void watch_tell_taken(struct loop *l, const struct taken *t)
     loop_post_event(l, &l->node->loops[t->loop], &e);
 }
 
+static bool has_room(const struct loop *l, uint64_t conn)
+{
+    return native_waiting(l, conn) <
+           (conn_set_pending(l->conns) > ROOM_MANY ? 1 : WATCH_PENDING);
+}
+
 /* On the door's loop. */
 static void part_here(struct loop *l, const struct taken *t, uint64_t id,
                       struct slice part)
@@ -139,7 +148,7 @@ static void part_here(struct loop *l, const struct taken *t, uint64_t id,
         watch_tell_taken(l, t);
         return;
     }
-    if (native_waiting(l, t->conn) < WATCH_PENDING) {
+    if (has_room(l, t->conn)) {
         watch_tell_taken(l, t);
         return;
     }
@@ -195,7 +204,7 @@ void watch_turn(struct loop *l)
         return;
     for (unsigned i = 0; i < n; i++) {
         struct taken t = d->v[i];
-        if (native_waiting(l, t.conn) < WATCH_PENDING)
+        if (has_room(l, t.conn))
             watch_tell_taken(l, &t);
         else
             d->v[kept++] = t;
@@ -230,6 +239,7 @@ void watch_reply(struct loop *l, const struct effect *e)
 
     x->post.run = run_end;
     x->effect = *e; /* texts are static, there is no value */
+    x->effect.reply.to.tag &= ~(uint32_t)WATCH_TAG_GATEWAY;
     x->effect.reply.to.conn = conn_plain(e->reply.to.conn);
     post_to(l, door, &x->post);
 }

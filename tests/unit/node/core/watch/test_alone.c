@@ -22,6 +22,7 @@ static struct effects fx;
 /* ---- shard stubs ---- */
 
 static unsigned proposed;
+static uint64_t client;   /* of the next watch */
 static enum status ended; /* why a watch ended; OK if none has */
 
 bool propose_own(struct shard *x UNUSED, struct replica *its UNUSED,
@@ -37,7 +38,7 @@ void replies_refuse(struct shard *x UNUSED, struct origin to,
                     enum op op UNUSED, uint32_t group UNUSED, enum status why,
                     struct effects *out UNUSED)
 {
-    assert_int_equal(to.conn, CONN);
+    assert_in_range(to.conn, CONN, client);
     ended = why;
 }
 
@@ -72,6 +73,7 @@ static int begin(void **state)
 {
     (void)state;
     proposed = 0;
+    client = CONN;
     ended = STATUS_OK;
     r = (struct replica){.group = 1, .applied = 10, .watched = watched_new()};
     machine_init(&r.machine, 1);
@@ -98,7 +100,7 @@ static void watch_so(const struct watch_request *m)
     struct buf bytes = {0};
 
     watch_encode(m, &bytes);
-    watches_begin(&s, &r, (struct origin){.conn = CONN, .id = 1}, 0,
+    watches_begin(&s, &r, (struct origin){.conn = client, .id = 1}, 0,
                   buf_slice(&bytes), &fx);
     buf_release(&bytes);
 }
@@ -313,7 +315,7 @@ FIXTURE_TEST(many_watches_take_turns_at_a_large_value)
     static uint8_t bytes[1 << 20];
     unsigned told = 0;
 
-    for (unsigned i = 0; i < N; i++)
+    for (unsigned i = 0; i < N; i++, client++)
         watch("a", 0);
     watch("b", 0);
     assert_int_equal(all_turns(), 0);
@@ -331,4 +333,145 @@ FIXTURE_TEST(many_watches_take_turns_at_a_large_value)
     }
     assert_int_equal(told, N + 1);
     assert_int_equal(ended, STATUS_OK);
+}
+
+/* ---- crowds ---- */
+
+enum { CROWD = 1000, KEYS = 1000 };
+
+/* What the last crowd_turn() has sent. */
+static struct sent {
+    size_t bytes;
+    unsigned keys, others; /* changes of the crowd's prefix, and of another */
+} sent;
+
+static void crowd_turn(void)
+{
+    struct watch_part part;
+    struct watch_event e;
+
+    fx.n = 0;
+    sent = (struct sent){0};
+    watches_turn(&s, &fx);
+    for (unsigned i = 0; i < fx.n; i++) {
+        sent.bytes += fx.v[i].watch.part.size;
+        assert_int_equal(watch_part_decode(fx.v[i].watch.part, &part),
+                         STATUS_OK);
+        while (watch_part_event(&part, &e))
+            if (e.key.size)
+                ++*(e.key.data[0] == 'a' ? &sent.keys : &sent.others);
+    }
+}
+
+static void make_live(void)
+{
+    all_turns();
+    taken();
+    all_turns();
+}
+
+/* The crowd watches "a", and one more watches "b". */
+static void gather(bool one_connection, unsigned flags)
+{
+    for (unsigned i = 0; i <= CROWD; i++, client += !one_connection)
+        watch(i == CROWD / 2 ? "b" : "a", flags);
+    make_live();
+}
+
+/* Writes the crowd's keys in one transaction, each in a step of its own. */
+static void put_many(void)
+{
+    static const uint8_t step[WATCH_STEP_BYTES] = {1};
+    static struct change v[2 * KEYS];
+
+    r.applied++;
+    for (unsigned i = 0; i < 2 * KEYS; i++)
+        v[i] = (struct change){
+            .kind = i % 2 ? CHANGE_PUT : CHANGE_STEP,
+            .key = slice_str(i % 2 ? "a" : ""),
+            .value = slice_of(step, i % 2 ? 1 : WATCH_STEP_BYTES),
+            .version = r.applied << 10};
+    watches_changed(&s, &r, v, 2 * KEYS);
+}
+
+static void serve_crowd(bool one_connection, unsigned flags, size_t turn_max)
+{
+    unsigned keys = 0;
+
+    gather(one_connection, flags);
+    put_many();
+    assert_true(s.watches->bytes < (size_t)3 * WATCH_TURN_BYTES);
+    for (unsigned i = 0; watches_want_turn(&s); i++) {
+        const bool writes = i == 0 || i == 5;
+        if (writes)
+            put("b", slice_str("v"));
+        crowd_turn();
+        assert_in_range(sent.bytes, 1, turn_max);
+        keys += sent.keys;
+        assert_int_equal(sent.others, writes);
+        taken();
+    }
+    assert_int_equal(keys, CROWD * KEYS);
+    assert_int_equal(ended, STATUS_OK);
+}
+
+/* Would break: one turn copies every change for every watch, and another
+ * prefix's watch waits for all that. */
+FIXTURE_TEST(a_crowd_gets_a_transaction_in_many_turns)
+{
+    serve_crowd(false, 0, WATCH_TURN_BYTES + WATCH_PART_BYTES_MAX);
+}
+
+FIXTURE_TEST(a_crowd_gets_its_steps_in_many_turns)
+{
+    serve_crowd(false, WATCH_STEPS, WATCH_TURN_BYTES + WATCH_PART_BYTES_MAX);
+}
+
+/* Would break: the connection's output overflows, and it is closed. */
+FIXTURE_TEST(a_crowd_on_one_connection_gets_a_window_at_a_time)
+{
+    serve_crowd(true, 0, (size_t)2 * WATCH_WINDOW_BYTES);
+}
+
+/* Would break: clients take the node for silent, a position skips changes that
+ * were not sent, or one client of a relay that does not read stops the rest. */
+FIXTURE_TEST(watches_that_wait_repeat_their_position)
+{
+    const uint64_t before = r.watched->recent.through;
+    unsigned untaken, marks = 0, ahead = 0, keys = 0;
+    struct watch_part part;
+
+    gather(true, 0);
+    put_many();
+    crowd_turn();
+    untaken = fx.n;
+    assert_in_range(untaken, 1, CROWD / 2);
+    assert_false(watches_want_turn(&s));
+    s.now.ms += WATCH_PROGRESS_DEFAULT_MS;
+    for (unsigned i = 0; i < 3; i++, s.now.ms += 10) {
+        crowd_turn();
+        keys += sent.keys;
+        marks += fx.n;
+        for (unsigned k = 0; k < fx.n; k++) {
+            assert_int_equal(watch_part_decode(fx.v[k].watch.part, &part),
+                             STATUS_OK);
+            ahead += !part.events && part.through > before;
+        }
+    }
+    assert_int_equal(untaken + marks, CROWD + 1);
+    assert_in_range(ahead, 0, 1); /* the watch of "b" */
+    assert_true(keys > 0);
+}
+
+/* Would break: the budget ends watches that could have had the value. */
+FIXTURE_TEST(a_crowd_gets_a_value_that_the_history_lacks)
+{
+    static uint8_t bytes[RECENT_BYTES_MIN / 2];
+
+    s.o.recent_bytes_max = RECENT_BYTES_MIN;
+    for (unsigned i = 0; i < 20; i++, client++)
+        watch("a", 0);
+    make_live();
+    put("a", slice_of(bytes, sizeof bytes));
+    assert_int_equal(all_turns(), 20);
 }
