@@ -23,6 +23,8 @@ enum {
     TIMEOUT_TICKS = 100,   /* the timeout for all other waits */
 };
 
+enum { STREAMS_TURN_MS = 5 };
+
 static bool has_handler(const struct exchange *x)
 {
     return x->phase >= PHASE_HANDLING && x->phase <= PHASE_STALLED;
@@ -284,9 +286,11 @@ static bool owes(const struct loop *l)
 
 /* ---- the loop's callbacks ---- */
 
-static void continue_if_drained(struct exchange *x, void *arg UNUSED)
+/* Streams have until the instant `until`, and the rest wait for their turn. */
+static void continue_if_drained(struct exchange *x, void *until)
 {
-    if (!exchange_is_drained(x))
+    if (!exchange_is_drained(x) ||
+        (until && instant_reached(node_now(), *(instant *)until)))
         return;
     if (x->phase == PHASE_SENDING) {
         exchange_next(x);
@@ -302,7 +306,9 @@ static void turn(struct loop *l)
     struct http_server *s = server_of(l);
 
     server_each(s, PHASE_SENDING, continue_if_drained, NULL);
-    server_each(s, PHASE_STALLED, continue_if_drained, NULL);
+    if (s->counts[PHASE_STALLED])
+        server_each(s, PHASE_STALLED, continue_if_drained,
+                    &(instant){node_now().ms + STREAMS_TURN_MS});
     intake_admit_queued(s);
     probes_turn(s);
     if (s->stopping)

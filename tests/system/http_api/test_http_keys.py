@@ -341,40 +341,29 @@ def unread_http_scans_of_large_values_are_shed():
 
 
 @test(full=True)
-def a_resumed_http_watch_that_is_shed_can_resume_again():
-    """Breaks if an aborted watch gets a 503, which EventSource never retries,
-    or an event id beyond a change that it missed."""
-    with Cluster(nodes=1, groups=1, options=API) as c, Http(c.nodes[1]) as h:
+def an_http_watch_waits_for_memory():
+    """Breaks if unread responses end a watch that reads, or if it skips or
+    repeats a change when it continues."""
+    with Cluster(nodes=1, groups=2, options=API) as c, Http(c.nodes[1]) as h:
         node = c.nodes[1]
         ask(h, "PUT", "large?timeout_ms=60000", 204, b"x" * (16 << 20))
-        with EventStream(node, "key=k") as first:
-            ask(h, "PUT", "k", 204, b"1")
-            same(first.next()[0], "put")
-        ask(h, "PUT", "k", 204, b"x" * 100_000)
-
-        def first_event(last_id):
-            with Http(node) as one, one.open(
-                    "GET", "/v1/watch?key=k&timeout_ms=60000", None,
-                    {"Last-Event-ID": last_id}) as r:
-                same(r.status, 200)
-                while True:
-                    event = dict(line.decode().rstrip().split(": ", 1)
-                                 for line in iter(r.readline, b"\n"))
-                    if event["event"] in ("put", "failure"):
-                        return event
-
-        with contextlib.ExitStack() as unread:
-            for _ in range(40):
-                one = unread.enter_context(Http(node))
-                unread.enter_context(
-                    one.open("GET", "/v1/kv/large?timeout_ms=60000"))
-                if (shed := first_event(first.last_id))["event"] == "failure":
-                    break
-        same(json.loads(shed["data"])["error"]["code"], "BUSY")
-        wait_until(lambda: first_event(shed["id"])["event"] == "put", 30,
-                   "free memory")
-        same(json.loads(first_event(shed["id"])["data"])["value"],
-             "x" * 100_000)
+        values = ["1", "x" * 100_000, "2"]
+        with EventStream(node, "key=k") as plain, \
+                EventStream(node, "prefix=k&transactions=1") as whole:
+            with contextlib.ExitStack() as unread:
+                for _ in range(14):
+                    one = unread.enter_context(Http(node))
+                    unread.enter_context(
+                        one.open("GET", "/v1/kv/large?timeout_ms=60000"))
+                for value in values:
+                    ask(h, "PUT", "k", 204, value.encode())
+                for watch in plain, whole:
+                    same(watch.next(skip=())[0], "ready")
+                    same(watch.next()[1]["value"], "1")
+            for watch in plain, whole:
+                for value in values[1:]:
+                    name, data = watch.next(skip=("progress",))
+                    same((name, data.get("value")), ("put", value))
 
 
 @test(plain="a blank node has no users")

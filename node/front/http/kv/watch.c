@@ -2,7 +2,8 @@
  *
  * An event's id is the watch's cursor, so any node can resume after it. A new
  * watch sends nothing until it is ready: an earlier cursor would lack some
- * groups, and resuming from it would skip their changes. */
+ * groups, and resuming from it would skip their changes. To wait for memory, it
+ * stops the library's watch, and later starts one from the last id. */
 #include <stdlib.h>
 
 #include "node/front/http/kv/format.h"
@@ -24,15 +25,17 @@ struct watch_stream {
     struct kv_stream stream;
     struct exchange *x;
     struct kv_client *client;
-    struct coat_watch *watch;
+    struct coat_watch *watch; /* NULL while it waits for memory */
+    struct coat_watch_options options;
+    struct buf storage;       /* of the options' strings */
+    uint64_t timeout_ms;
     uv_timer_t timer; /* the start timeout; after `begun`, the progress timer */
-    bool keys_only, transactions, oldest, resumed, begun;
+    bool keys_only, transactions, oldest, resumed, begun, ready;
     char *id;       /* the last cursor sent, or the one resumed from */
     unsigned quiet; /* timer periods since the last event */
 };
 
 static void on_timer(uv_timer_t *timer);
-static void shed(struct kv_stream *stream);
 
 static void on_timer_closed(uv_handle_t *timer)
 {
@@ -44,6 +47,7 @@ static void release(struct watch_stream *s)
     kv_streams_remove(&s->stream);
     kv_pool_release(s->client);
     free(s->id);
+    buf_release(&s->storage);
     uv_close((uv_handle_t *)&s->timer, on_timer_closed);
 }
 
@@ -74,11 +78,14 @@ static void send_event(struct watch_stream *s, struct buf *event)
 {
     if (!s->begun)
         begin(s);
-    free(s->id);
-    s->id = embedded_watch_cursor(s->watch);
+    if (s->watch) {
+        s->stream.claim = 0;
+        free(s->id);
+        s->id = embedded_watch_cursor(s->watch);
+    }
     s->quiet = 0;
     write_event(s, event);
-    if (!exchange_has_room(s->x))
+    if (!exchange_has_room(s->x) && s->watch)
         coat_watch_pause(s->watch);
 }
 
@@ -147,17 +154,31 @@ static void send_change(struct watch_stream *s, const struct coat_event *e)
     send_event(s, &event);
 }
 
+static void wait_for_memory(struct watch_stream *s, size_t bytes)
+{
+    coat_watch_stop(s->watch);
+    s->watch = NULL;
+    if (!s->begun && s->id)
+        begin(s);
+    kv_streams_wait(&s->stream, bytes);
+}
+
 static void on_event(const struct coat_event *e, void *user)
 {
     struct watch_stream *s = user;
+    const size_t size = e->value.size + e->previous.size;
 
-    if (e->kind == COAT_EVENT_READY)
+    if (e->kind == COAT_EVENT_READY && !s->ready) {
+        s->ready = true;
         send_empty(s, "ready");
-    else if (!kv_streams_can_send(s->x, e->value.size + e->previous.size))
-        shed(&s->stream);
-    else if (e->kind != COAT_EVENT_PROGRESS &&
-             (s->begun || s->resumed || s->oldest))
+    }
+    if (e->kind == COAT_EVENT_READY || e->kind == COAT_EVENT_PROGRESS ||
+        !(s->begun || s->resumed || s->oldest))
+        return;
+    if (s->stream.claim || kv_streams_can_send(s->x, size))
         send_change(s, e);
+    else
+        wait_for_memory(s, size);
 }
 
 static void on_end(enum coat_status st, const char *detail, void *user)
@@ -196,11 +217,14 @@ static bool has_advanced(const struct watch_stream *s)
 static void on_timer(uv_timer_t *timer)
 {
     struct watch_stream *s = timer->data;
-    bool in_doubt = embedded_watch_is_in_doubt(s->watch);
+    bool in_doubt = s->watch && embedded_watch_is_in_doubt(s->watch);
     const bool is_late = !s->begun && (!s->resumed || in_doubt);
     const duration left = is_late ? kv_pool_time_left(s->client) : MS(0);
 
-    if (left.ms) {
+    if (!s->watch) {
+        if (s->begun && ++s->quiet >= HEARTBEAT_PERIODS)
+            send_empty(s, "progress");
+    } else if (left.ms) {
         uv_timer_start(timer, on_timer, left.ms, 0);
     } else if (is_late) {
         coat_watch_stop(s->watch);
@@ -216,22 +240,43 @@ static size_t buffered(struct kv_stream *stream)
 {
     struct watch_stream *s = CONTAINER_OF(stream, struct watch_stream, stream);
 
-    return embedded_watch_bytes(s->watch);
+    return s->watch ? embedded_watch_bytes(s->watch) : 0;
 }
 
 static void shed(struct kv_stream *stream)
 {
     struct watch_stream *s = CONTAINER_OF(stream, struct watch_stream, stream);
 
-    coat_watch_stop(s->watch);
-    on_end(COAT_BUSY, KV_STREAMS_FULL, s);
+    wait_for_memory(s, buffered(stream));
+}
+
+/* Starts the library's watch, after the last id if there is one. */
+static bool follow(struct watch_stream *s)
+{
+    struct coat_watch_options o = s->options;
+    enum coat_status st;
+
+    if (!s->begun)
+        uv_timer_start(&s->timer, on_timer, s->timeout_ms, 0);
+    o.cursor = s->id ? s->id : o.cursor;
+    st = coat_watch_start(s->client->library, &o, on_event, on_end, s,
+                          &s->watch);
+    if (st)
+        on_end(st, coat_client_refusal(s->client->library), s);
+    return !st;
+}
+
+static void resume(struct kv_stream *stream)
+{
+    follow(CONTAINER_OF(stream, struct watch_stream, stream));
 }
 
 static void on_cancel(void *user)
 {
     struct watch_stream *s = user;
 
-    coat_watch_stop(s->watch);
+    if (s->watch)
+        coat_watch_stop(s->watch);
     release(s);
 }
 
@@ -239,7 +284,8 @@ static void on_drain(void *user)
 {
     struct watch_stream *s = user;
 
-    embedded_watch_resume(s->watch);
+    if (s->watch)
+        embedded_watch_resume(s->watch);
 }
 
 static void start(struct exchange *x, const struct http_request *r,
@@ -249,7 +295,6 @@ static void start(struct exchange *x, const struct http_request *r,
     struct kv_client *client = kv_pool_acquire(x, r, KV_WATCH, q);
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
     struct watch_stream *s;
-    enum coat_status st;
 
     if (!client)
         return;
@@ -267,19 +312,19 @@ static void start(struct exchange *x, const struct http_request *r,
     o.cursor = kv_query_string(q, KV_CURSOR);
     s = xmalloc(sizeof *s);
     *s = (struct watch_stream){.x = x, .client = client, .resumed = o.cursor,
+                               .options = o, .storage = q->storage,
+                               .timeout_ms = (uint64_t)q->number[KV_TIMEOUT_MS],
                                .transactions = q->number[KV_TRANSACTIONS],
                                .oldest = q->number[KV_OLDEST],
                                .keys_only = q->number[KV_KEYS_ONLY]};
-    s->stream = (struct kv_stream){.buffered = buffered, .shed = shed};
+    q->storage = (struct buf){0};
+    s->stream = (struct kv_stream){.buffered = buffered, .shed = shed,
+                                   .resume = resume};
     kv_streams_add(x, &s->stream);
     uv_timer_init(exchange_loop(x)->uv, &s->timer);
     s->timer.data = s;
-    uv_timer_start(&s->timer, on_timer, (uint64_t)q->number[KV_TIMEOUT_MS], 0);
-    st = coat_watch_start(client->library, &o, on_event, on_end, s, &s->watch);
-    if (st) {
-        on_end(st, coat_client_refusal(client->library), s);
+    if (!follow(s))
         return;
-    }
     if (s->resumed)
         s->id = embedded_watch_cursor(s->watch);
     exchange_defer(x, &events, s);
