@@ -82,6 +82,7 @@ static struct snapshot_view *renew(struct shard *s, uint32_t group,
         return NULL;
     if (ref->step == SNAPSHOT_KEEP)
         *(ref->clock ? &v->is_kept : &v->is_left) = true;
+    v->is_kept |= v->is_left && ref->step == SNAPSHOT_USE;
     v->used = s->now;
     v->until = instant_min(v->end, instant_add(s->now, MS(SNAPSHOT_IDLE_MS)));
     return v;
@@ -131,6 +132,17 @@ static bool yields(const struct shard *s, const struct snapshot_view *v,
     return v->token && v->user == user && idle_ms >= SNAPSHOT_SPARE_MS;
 }
 
+/* Returns true if `user` may end all of the share's views of an old period. */
+static bool period_yields(const struct shard *s, const struct replica *r,
+                          const uint64_t *share, uint64_t user, uint64_t period)
+{
+    for (struct snapshot_view *v = s->snapshot_views; v; v = v->next)
+        if (v->period == period && counts(s, r, v, share) &&
+            !yields(s, v, user))
+            return false;
+    return period != r->flushed;
+}
+
 /* Ends idle views until `share`, as in counts(), has room for one of `user`.
  * Returns false if too few of them yield. */
 static bool make_room(struct shard *s, const struct replica *r,
@@ -141,8 +153,9 @@ static bool make_room(struct shard *s, const struct replica *r,
 
         for (struct snapshot_view *v = s->snapshot_views; v; v = v->next)
             if (counts(s, r, v, share) && yields(s, v, user) &&
-                (lack == LACKS_VIEWS || v->period != r->flushed) &&
-                (!oldest || v->used.ms <= oldest->used.ms))
+                (!oldest || v->used.ms <= oldest->used.ms) &&
+                (lack == LACKS_VIEWS ||
+                 period_yields(s, r, share, user, v->period)))
                 oldest = v;
         if (!oldest)
             return false;

@@ -399,6 +399,27 @@ TEST(scarce_views_leave_one_period_to_a_user)
     end();
 }
 
+/* Would break: a snapshot that must wait anyway ends a cursor, or a cursor that
+ * is in use yields because its client sends no KEEP. */
+TEST(no_cursor_ends_in_vain_or_in_use)
+{
+    struct snapshot_ref page, used;
+
+    start();
+    take(1, 1, SNAPSHOT_PIN);
+    leave(page = take(2, 2, SNAPSHOT_PIN));
+    await_flush();
+    leave(used = take(3, 3, SNAPSHOT_PIN));
+    assert_false(is_gone(used));
+    await_flush();
+    trial_run(&t, SNAPSHOT_LEFT_MS);
+    read_queue_note_views(leader->loops[0].shard, 33, 256);
+    assert_true(must_wait(4));
+    assert_false(is_gone(page));
+    assert_false(is_gone(used));
+    end();
+}
+
 /* Would break: a user who never releases his pauses stops a group's writes. */
 TEST(pauses_take_a_tenth_of_the_time)
 {
