@@ -53,7 +53,7 @@ static void extend(void *client, uint64_t id, void *request)
     struct coat_client *c = client;
     struct request *r = request;
 
-    if (r->deadline.ms >= c->extended_until.ms ||
+    if (r->deadline.ms >= c->extended_until.ms || r->abandoned ||
         lacks_leader(r, engine_now(c)))
         return;
     r->deadline = c->extended_until;
