@@ -115,6 +115,7 @@ MAY_INCLUDE = {
                    "client/stream/merge.h", "client/stream/watch_moves.h",
                    "client/agent/", "tests/"],
     "tests/sim/library/": ["proto/", "rpc/", "client/", "tests/"],
+    "tests/sim/matrix/": ["proto/", "node/", "client/", "tests/"],
     "tests/sim/redis/": ["proto/", "rpc/", "node/", "tests/"],
     "tests/": ["proto/", "rpc/", "raft/", "node/", "client/", "tests/"],
 }

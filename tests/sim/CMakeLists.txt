@@ -239,6 +239,11 @@ if(NOT COAT_SANITIZE)
   sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once
 
+  add_executable(sim_matrix matrix/cell.c matrix/clients.c matrix/matrix.c)
+  target_link_libraries(sim_matrix PRIVATE coat_sim coat_sim_redis)
+  target_link_options(sim_matrix PRIVATE LINKER:--wrap=sim_evaluated)
+  coat_test(sim_sample_matrix sim sim_matrix) # in CI
+
   # For tests/run --full. tests/full/jobs.py adds the planted bugs.
   include(ProcessorCount)
   ProcessorCount(processors)
@@ -250,6 +255,7 @@ if(NOT COAT_SANITIZE)
     --jobs ${processors})
   add_test(NAME sim_standby COMMAND sim_run --standby --seed 18 --seeds 70
     --jobs ${processors})
+  add_test(NAME sim_matrix COMMAND sim_matrix .)
   # What has failed once.
   add_test(NAME sim_kept COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kept
     $<TARGET_FILE:sim_run> ${CMAKE_CURRENT_SOURCE_DIR}/kept.txt)
@@ -257,5 +263,5 @@ if(NOT COAT_SANITIZE)
   add_test(NAME sim_hashes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/hashes
     $<TARGET_FILE:sim_run>)
   set_tests_properties(sim_kept sim_hashes sim_service sim_retention sim_archive
-    sim_standby PROPERTIES TIMEOUT 3600 LABELS full RUN_SERIAL ON)
+    sim_standby sim_matrix PROPERTIES TIMEOUT 3600 LABELS full RUN_SERIAL ON)
 endif()

@@ -4,9 +4,10 @@
  * Nothing predicts the replies. The invariants require equal replicas, although
  * their caches differ, they replay logs, and slots move. A new command needs
  * nothing here, but succeeds more often if `samples` knows its arguments. */
+#include "tests/sim/redis/apps/generated.h"
+
 #include <stdio.h>
 
-#include "proto/call/table/command_docs.h"
 #include "proto/call/table/syntax.h"
 #include "tests/sim/redis/app.h"
 
@@ -70,13 +71,15 @@ struct generator {
     const struct command_doc *doc;
     const char *group;
     unsigned repeats; /* of every list, so that counts and pairs match */
-    struct buf text;
+    const char *const *keys; /* NULL: random ones */
+    unsigned n_keys;
+    struct buf *text;
 };
 
 static void add_word(struct generator *g, struct slice word)
 {
-    buf_u8(&g->text, ' ');
-    buf_append(&g->text, word.data, word.size);
+    buf_u8(g->text, ' ');
+    buf_append(g->text, word.data, word.size);
 }
 
 static void add_one_of(struct generator *g, const char *words)
@@ -111,7 +114,10 @@ static void add_value(struct generator *g, const struct syntax_arg *arg)
     struct cluster *c = &apps.trial->c;
     char text[64];
 
-    if (arg->type == SYNTAX_KEY) {
+    if (arg->type == SYNTAX_KEY && g->keys) {
+        snprintf(text, sizeof text, "%s",
+                 g->keys[g->n_keys++ % GENERATED_KEYS]);
+    } else if (arg->type == SYNTAX_KEY) {
         /* Commands such as RENAME and EXPIRE must meet every type. */
         const char *group = app_draw(strcmp(g->group, "generic") ? 40 : 2)
                                 ? g->group
@@ -169,21 +175,39 @@ static const struct command_doc *any_subcommand(const struct command_doc *doc)
     return n ? doc + 1 + app_draw(n) : doc;
 }
 
+static void add_command(struct generator *g)
+{
+    struct syntax syntax;
+
+    if (!syntax_parse(g->doc->syntax, &syntax))
+        app_fail("%s has no valid syntax", g->doc->name);
+    for (const char *at = g->doc->name; *at; at++)
+        buf_u8(g->text, *at == '|' ? ' ' : (uint8_t)*at);
+    for (const struct syntax_arg *x = syntax.first; x; x = x->next)
+        add_argument(g, x);
+    buf_u8(g->text, 0);
+}
+
+unsigned generated_command(const struct command_doc *doc,
+                           const char *const keys[GENERATED_KEYS],
+                           struct buf *out)
+{
+    struct generator g = {.doc = doc, .repeats = 2, .keys = keys, .text = out};
+
+    add_command(&g);
+    return g.n_keys;
+}
+
 static void send_command(struct app *a, const struct command_doc *call,
                          const char *prefix)
 {
-    struct generator g = {any_subcommand(call), call->group};
-    struct syntax syntax;
+    struct buf text = {0};
+    struct generator g = {any_subcommand(call), call->group, .text = &text};
 
     g.repeats = 1 + app_draw(3);
-    if (!syntax_parse(g.doc->syntax, &syntax))
-        app_fail("%s has no valid syntax", g.doc->name);
-    for (const char *at = g.doc->name; *at; at++)
-        buf_u8(&g.text, *at == '|' ? ' ' : (uint8_t)*at);
-    for (const struct syntax_arg *x = syntax.first; x; x = x->next)
-        add_argument(&g, x);
-    app_send(a, NULL, 0, "%s%.*s", prefix, (int)g.text.size, g.text.data);
-    buf_release(&g.text);
+    add_command(&g);
+    app_send(a, NULL, 0, "%s%s", prefix, (const char *)text.data);
+    buf_release(&text);
 }
 
 static void fill(struct app *a, const char *group, unsigned key)
