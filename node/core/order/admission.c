@@ -44,6 +44,7 @@ struct ticket {
     uint64_t seq; /* its batch */
     struct kind *kind;
     uint32_t units;
+    bool refused; /* so it says nothing about the cost of its kind */
     uint64_t estimate_us, spent_us;
 };
 
@@ -163,10 +164,12 @@ void admission_applied(struct shard *s, struct replica *r)
     decay(a, s->now);
     while ((t = STAILQ_FIRST(&a->tickets)) && t->seq <= done) {
         STAILQ_REMOVE_HEAD(&a->tickets, next);
-        t->kind->peak = MAX_OF(t->kind->peak, t->kind->in_log);
+        if (!t->refused) {
+            t->kind->peak = MAX_OF(t->kind->peak, t->kind->in_log);
+            t->kind->applied += t->units;
+            t->kind->spent_us += t->spent_us;
+        }
         t->kind->in_log -= t->units;
-        t->kind->applied += t->units;
-        t->kind->spent_us += t->spent_us;
         a->load_us -= t->estimate_us;
         wait_slot_charge(s, t->from, r->group, t->spent_us);
         if (a->dearest == t)
@@ -197,20 +200,34 @@ void admission_logged(struct replica *r, const struct routed *q)
     STAILQ_INSERT_TAIL(&a->tickets, t, next);
 }
 
+/* Returns the ticket of the request `from` in the batches up to `seq`. */
+static struct ticket *ticket_of(const struct admission *a, struct origin from,
+                                uint64_t seq)
+{
+    for (struct ticket *t = a ? STAILQ_FIRST(&a->tickets) : NULL;
+         t && t->seq <= seq; t = STAILQ_NEXT(t, next))
+        if (t->from.conn == from.conn && t->from.id == from.id)
+            return t;
+    return NULL;
+}
+
+void admission_refused(struct replica *r, const struct origin *from)
+{
+    struct ticket *t = ticket_of(r->jobs->admission, *from, UINT64_MAX);
+
+    if (t)
+        t->refused = true;
+}
+
 /* Returns the ticket of the command at which an entry has paused, or NULL. */
 static struct ticket *paused_ticket(struct replica *r)
 {
     const struct batch *b = &r->proposals.flight[r->proposals.head];
     const unsigned at = applying_step(&r->apply)->entry.position;
-    struct ticket *t = STAILQ_FIRST(&r->jobs->admission->tickets);
 
     if (!r->proposals.count || b->index != r->apply.next || at >= b->n)
         return NULL;
-    for (; t && t->seq <= b->seq; t = STAILQ_NEXT(t, next))
-        if (t->from.conn == b->waiters[at].from.conn &&
-            t->from.id == b->waiters[at].from.id)
-            return t;
-    return NULL;
+    return ticket_of(r->jobs->admission, b->waiters[at].from, b->seq);
 }
 
 void admission_sample(const struct shard *s, struct replica *r)

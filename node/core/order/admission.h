@@ -23,6 +23,7 @@ enum { ADMISSION_MS = 500 };
 
 struct admission;
 struct operation;
+struct origin;
 struct replica;
 struct routed;
 struct shard;
@@ -38,6 +39,8 @@ uint64_t admission_estimate(const struct shard *s, const struct routed *q);
 
 /* Call when `q` has joined the open batch of `r`. */
 void admission_logged(struct replica *r, const struct routed *q);
+/* Call when a batched or logged write has ended without being executed. */
+void admission_refused(struct replica *r, const struct origin *from);
 /* Call once for each pause of a leader's entry, before it resumes. */
 void admission_sample(const struct shard *s, struct replica *r);
 /* Call after `r` has applied entries. */

@@ -4,6 +4,7 @@
 #include "node/core/backup_barrier.h"
 #include "node/core/budget.h"
 #include "node/core/jobs/spread.h"
+#include "node/core/order/admission.h"
 #include "node/core/order/final_refusal.h"
 #include "node/core/order/recount.h"
 #include "node/core/order/wait_script.h"
@@ -134,6 +135,8 @@ void replies_on_result(void *arg, const struct waiter *w,
         r.status = replies_no_keyspace(a->shard, w->from.conn, w->keyspace);
     if (r.status == STATUS_QUOTA)
         recount_lacked_room(a->shard, w->keyspace);
+    if (status_retry(r.status) == RETRY_SAFE)
+        admission_refused(a->replica, &w->from);
     if (spread_holds(a->shard, a->replica, w, &r) ||
         coordinator_holds_reply(a->shard, w, a->replica->group, &r, a->fx))
         return;

@@ -87,6 +87,26 @@ CROSSING_TEST(the_window_opens_for_writes_that_prove_cheap)
     assert_string_equal(told[n_asked - 1].text, "[800 0]");
 }
 
+/* Breaks if a write that the log has refused counts as a cheap one. */
+CROSSING_TEST(a_refused_write_does_not_open_the_window)
+{
+    struct sim_node *n = leader_of(Y);
+    struct told *x = &told[n_asked];
+    const struct request behind_a_gap = {
+        .from = {.conn = UINT64_C(1) << 32 | FIRST_PLACE, .id = n_asked++},
+        .operation = in_group("zunionstore to 1 to"),
+        .session = {.client = {1}, .sequence = 2, .after = 1, .chained = true,
+                    .not_after = shard_clock(n->loops[0].shard) + 60000},
+        .deadline = instant_add(cluster_clock(&sim.c, n), MS(5000))};
+
+    loop_request(&sim.c, &n->loops[0], &behind_a_gap);
+    assert_string_equal(text_of(x), "!BUSY");
+    for (unsigned i = 0; i < CLIENTS; i++)
+        x = report(n, i);
+    assert_int_equal(counts().waiting, CLIENTS - 2);
+    text_of(x);
+}
+
 CROSSING_TEST(no_request_passes_a_waiting_write_of_its_connection)
 {
     struct sim_node *n = trial_other(&sim, leader_of(Y));
