@@ -27,6 +27,7 @@ enum {
     WAIT_MS = 4000,    /* plus the time of WAIT_REQUESTS lone requests */
     WAIT_REQUESTS = 4,
     WORK_FACTOR = 2,   /* of the same requests, one at a time */
+    SLACK_US = 4000,   /* a cheap write counts more steps in a batch */
     MEMORY_KIB = 64 * REQUESTS, /* for all nodes, their disks and the clients */
 };
 
@@ -324,7 +325,7 @@ unsigned cell_run(const struct cell *c, char *figures, size_t size)
     send_alone(&alone);
     error = errors[!strcmp(errors[0], clients_errors[0])];
     work = (double)x.work_us /
-           (double)(REQUESTS * (alone.work_us + 1000) + x.bystanders_us);
+           (double)(REQUESTS * (alone.work_us + SLACK_US) + x.bystanders_us);
     snprintf(figures, size,
              "alone %u ms, all %u ms, turn %u ms, %.4s waits %u ms, work %.1f, "
              "%d KiB: %.60s%s%s",
