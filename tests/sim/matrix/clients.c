@@ -110,7 +110,8 @@ void clients_send(unsigned i, const char *format, ...)
         at += words[n++].size;
     }
     program_enter(c->program);
-    submitted(c, coat_run(c->program->client, words, n, &patient, on_answer, c));
+    submitted(c,
+              coat_run(c->program->client, words, n, &patient, on_answer, c));
 }
 
 static enum coat_status submit(struct matrix_client *c, enum op op,

@@ -113,7 +113,8 @@ static bool has_way(const struct cell *c)
 {
     if (!c->doc)
         return c->port == PORT_NATIVE &&
-               (c->form == PLAIN || (c->form == ACROSS && c->op == OP_TRANSACT));
+               (c->form == PLAIN ||
+                (c->form == ACROSS && c->op == OP_TRANSACT));
     return c->port != PORT_NATIVE || c->form != PLAIN ||
            call_kind_named(slice_of(c->doc->name, strcspn(c->doc->name, "|")));
 }
