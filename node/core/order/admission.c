@@ -70,11 +70,11 @@ static uint32_t units_of(const struct call_kind *k, const struct operation *o)
     const bool slow = !(k->traits & (CALL_FAST | CALL_BLOCKS)) || k->counted;
     const bool pops_many = k->traits & CALL_REVEALS && k->arity == -2 &&
                            o->value.size > sizeof(uint32_t) + o->key.size;
+    const bool slow_read = slow && !(k->traits & (CALL_WRITES | CALL_INTERNAL));
 
-    if (k->traits & (CALL_STORES | CALL_COPIES) ||
-        (slow && !(k->traits & (CALL_WRITES | CALL_INTERNAL)) && k->last != 1))
+    if (k->traits & (CALL_STORES | CALL_COPIES) || (slow_read && k->last != 1))
         return HEAVY_UNITS;
-    if (k->family == FAMILY_KEY || k->family == FAMILY_STRING)
+    if (!slow_read && (k->family == FAMILY_KEY || k->family == FAMILY_STRING))
         return 0;
     return (slow || pops_many) + (uint32_t)(o->value.size / UNIT_BYTES);
 }

@@ -29,6 +29,8 @@ CROSSING_TEST(only_work_beyond_the_size_of_a_request_is_metered)
     assert_true(meters("incr a; zunionstore z 1 y"));
     assert_true(meters("incr a; sinter s t"));
     assert_true(meters("bitop not a b"));
+    assert_true(meters("incr a; sort_ro l"));
+    assert_true(meters("incr a; bitcount b"));
     assert_true(meters("ltrim l 0 1"));
     assert_true(meters("lpop l 1000"));
 }
