@@ -27,7 +27,7 @@ enum {
     WAIT_MS = 4000,    /* plus the time of WAIT_REQUESTS lone requests */
     WAIT_REQUESTS = 4,
     WORK_FACTOR = 2,   /* of the same requests, one at a time */
-    SLACK_US = 4000,   /* a cheap write counts more steps in a batch */
+    SLACK_MS = 4,      /* a cheap write counts more steps in a batch */
     MEMORY_KIB = 64 * REQUESTS, /* for all nodes, their disks and the clients */
 };
 
@@ -60,7 +60,7 @@ static char busy[1 + BYSTANDERS][2], home[1 + BYSTANDERS][2];
 static char keys[GENERATED_KEYS][8];
 static struct buf command;
 static unsigned keys_used;
-static uint64_t worked_ms, turn_ms, bystanders_us[BYSTANDERS];
+static uint64_t worked_ms, busy_ms, turn_ms, bystanders_ms[BYSTANDERS];
 
 /* ---- measuring ---- */
 
@@ -73,24 +73,22 @@ void count_script(struct sim_loop *l, struct script_run *run, void *view,
     report_script(l, run, view, spent_ms);
 }
 
-/* Runs for a millisecond. A node that works is paused. */
+static uint32_t group_of(const char *tag)
+{
+    return sim.c.initial->owner[slot_of(slice_str(tag))];
+}
+
+/* Runs for a millisecond. A node that works is paused. Followers' work does not
+ * count, because a lone write that changes nothing is not logged. */
 static void tick(void)
 {
     trial_run(&sim, 1);
     for (struct sim_node *n = sim.c.nodes; n < sim.c.nodes + NODES; n++)
         if (n->paused_until > sim.c.now) {
-            worked_ms++;
+            worked_ms += n == trial_leader(&sim, group_of(*busy));
+            busy_ms++;
             turn_ms = MAX_OF(turn_ms, n->paused_until - sim.c.now);
         }
-}
-
-static uint64_t work_us(void)
-{
-    uint64_t us = 1000 * worked_ms;
-
-    for (unsigned i = 0; i < NODES; i++)
-        us += sim.c.nodes[i].work_ns / 1000;
-    return us;
 }
 
 static int64_t heap_kib(void)
@@ -119,8 +117,8 @@ static uint64_t settle(void)
         if (sim.c.now > began + STUCK_MS)
             app_fail("a request gets no reply");
     ms = sim.c.now - began;
-    for (uint64_t before = UINT64_MAX; before != worked_ms;) {
-        before = worked_ms;
+    for (uint64_t before = UINT64_MAX; before != busy_ms;) {
+        before = busy_ms;
         for (unsigned i = 0; i < 120; i++)
             tick();
     }
@@ -182,21 +180,21 @@ static void send_bystander(unsigned b)
 }
 
 struct cost {
-    uint64_t ms, work_us;
+    uint64_t ms, work_ms;
 };
 
 /* Sends one request to the idle cluster, and raises `most` to its cost. Returns
  * true if it gets no error. */
 static bool send_alone(struct cost *most)
 {
-    const uint64_t before = work_us();
+    const uint64_t before = worked_ms;
     uint64_t ms;
 
     memset(clients_errors, 0, sizeof clients_errors);
     send_request(0);
     ms = settle();
     most->ms = MAX_OF(most->ms, ms);
-    most->work_us = MAX_OF(most->work_us, work_us() - before);
+    most->work_ms = MAX_OF(most->work_ms, worked_ms - before);
     return !*clients_errors[0];
 }
 
@@ -223,14 +221,14 @@ static bool find_request(struct cost *alone)
 /* ---- the burst ---- */
 
 struct burst {
-    uint64_t ms, work_us, wait_ms, bystanders_us;
+    uint64_t ms, work_ms, wait_ms, bystanders_ms;
     unsigned slowest; /* bystander */
     int64_t kib;
 };
 
 static struct burst run_burst(void)
 {
-    const uint64_t began = sim.c.now, work_before = work_us();
+    const uint64_t began = sim.c.now, work_before = worked_ms;
     const int64_t heap_before = heap_kib();
     uint64_t sent_at[BYSTANDERS] = {0}, due[BYSTANDERS] = {0};
     struct burst x = {0};
@@ -252,20 +250,15 @@ static struct burst run_burst(void)
                 x.wait_ms = MAX_OF(x.wait_ms, sim.c.now - sent_at[b]);
             } else if (sim.c.now >= due[b] && is_pending(HERD)) {
                 sent_at[b] = sim.c.now;
-                x.bystanders_us += bystanders_us[b];
+                x.bystanders_ms += bystanders_ms[b];
                 send_bystander(b);
             }
     } while (is_pending(CLIENTS));
     x.ms = sim.c.now - began;
     x.kib = MAX_OF(x.kib, heap_kib() - heap_before);
     settle();
-    x.work_us = work_us() - work_before;
+    x.work_ms = worked_ms - work_before;
     return x;
-}
-
-static uint32_t group_of(const char *tag)
-{
-    return sim.c.initial->owner[slot_of(slice_str(tag))];
 }
 
 static void find_tags(char (*tags)[2], uint32_t group)
@@ -290,12 +283,12 @@ static void connect_all(void)
     }
     settle();
     for (unsigned b = 0; b < BYSTANDERS; b++) {
-        const uint64_t before = work_us();
+        const uint64_t before = worked_ms;
         clients_connect(HERD + b, &sim.c.nodes[b % NODES],
                         apps.nodes.native ? PORT_NATIVE : PORT_ORDINARY);
         send_bystander(b);
         settle();
-        bystanders_us[b] = work_us() - before;
+        bystanders_ms[b] = worked_ms - before;
     }
 }
 
@@ -324,8 +317,8 @@ unsigned cell_run(const struct cell *c, char *figures, size_t size)
     memcpy(errors, clients_errors, sizeof errors);
     send_alone(&alone);
     error = errors[!strcmp(errors[0], clients_errors[0])];
-    work = (double)x.work_us /
-           (double)(REQUESTS * (alone.work_us + SLACK_US) + x.bystanders_us);
+    work = (double)x.work_ms /
+           (double)(REQUESTS * (alone.work_ms + SLACK_MS) + x.bystanders_ms);
     snprintf(figures, size,
              "alone %u ms, all %u ms, turn %u ms, %.4s waits %u ms, work %.1f, "
              "%d KiB: %.60s%s%s",
