@@ -149,10 +149,15 @@ static void fill(bool empty)
     settle();
 }
 
+static const char *command_text(void)
+{
+    return cell->doc ? (const char *)command.data : "";
+}
+
 /* To cross groups, a command with one key gets a second command. */
 static void send_request(unsigned i)
 {
-    const char *text = (const char *)command.data;
+    const char *text = command_text();
     const bool widen = cell->form == ACROSS && keys_used < 2;
 
     if (!cell->doc) {
@@ -209,6 +214,8 @@ static bool find_request(struct cost *alone)
         buf_clear(&command);
         if (cell->doc)
             keys_used = generated_command(cell->doc, names, &command);
+        if (strstr(command_text(), "$..")) /* each could double a document */
+            continue;
         *alone = (struct cost){0};
         if (send_alone(alone)) {
             fill(i >= DRAWS / 2);
@@ -240,7 +247,7 @@ static struct burst run_burst(void)
     do {
         tick();
         if (++x.ms > STUCK_MS)
-            app_fail("the burst never ends");
+            app_fail("the burst never ends: %s", command_text());
         if (!(x.ms & (x.ms - 1)))
             x.kib = MAX_OF(x.kib, heap_kib() - heap_before);
         for (unsigned b = 0; b < BYSTANDERS && x.ms > 2; b++)
@@ -324,7 +331,7 @@ unsigned cell_run(const struct cell *c, char *figures, size_t size)
              "%d KiB: %.60s%s%s",
              (unsigned)alone.ms, (unsigned)x.ms, (unsigned)turn_ms,
              bystanders[x.slowest], (unsigned)x.wait_ms, work, (int)x.kib,
-             c->doc ? (const char *)command.data : "", *error ? ": " : "",
+             command_text(), *error ? ": " : "",
              error);
     return (turn_ms > TURN_MS ? TURN : 0) |
            (x.wait_ms > WAIT_MS + WAIT_REQUESTS * alone.ms ? WAIT : 0) |

@@ -21,7 +21,7 @@ static const struct {
     unsigned checks;
     const char *cause;
 } gaps[] = {
-    {"^$", UNDRIVEN, ""},
+    {"^$", 0, "no gap is known"},
 };
 
 /* Rows that have no cell. */

@@ -230,13 +230,13 @@ def run_matrix(name, rows, shapes):
 PLAIN = "it sends raw bytes to a paused node"
 
 
-@test(full=True, plain=PLAIN)
+@test(ci=True, plain=PLAIN)
 def a_burst_on_any_http_route_only_waits():
     """Breaks if a route fails, repeats work or holds the loop under load."""
     run_matrix("http", http_rows(), ["pipeline", "herd"])
 
 
-@test(ci=True, plain=PLAIN)
+@test(full=True, plain=PLAIN)
 def a_pipeline_of_any_frontend_command_only_waits():
     """Breaks if a command fails, repeats work or holds the loop under load."""
     run_matrix("ordinary", redis_rows(), ["pipeline"])
