@@ -21,7 +21,8 @@ static const struct {
     unsigned checks;
     const char *cause;
 } gaps[] = {
-    {"^$", 0, "no gap is known"},
+    {"^native .* scan$", UNDRIVEN,
+     "its cursors are the Redis frontend's, which these nodes lack"},
 };
 
 /* Rows that have no cell. */
