@@ -56,6 +56,7 @@ ROUTES = {
 LEFT_OUT = {
     " GET /v1/watch$": "its response never ends",
     " (PUT|DELETE) /v1/locks/": "a token comes from an earlier response",
+    " DELETE /v1/cursor$": "a cursor comes from an earlier response",
     " quit$": "every burst ends with it",
     " (auth|acl.dryrun|acl.setuser)$": "they need a cluster with users",
     " (bgsave|save|move|swapdb)$": "they are always refused",
@@ -64,7 +65,8 @@ LEFT_OUT = {
 }
 # A known gap: each connection of a herd may run several commands before the
 # bystander's first. Whether that exceeds the bound depends on the processor.
-LONG_WAITS = r" herd (client.list|command|command.docs|command.info)$"
+LONG_WAITS = (r" herd (client.list|command|command.docs|command.info|"
+              r"\w+ /console/api/(top|slots))$")
 
 
 def source(pattern):
