@@ -58,6 +58,7 @@ struct strand {
     uint32_t skip;
     uint64_t open_version; /* with WATCH_ENDS: of its last change ... */
     bool continued;        /* ... whose transaction lasts until an END */
+    uint64_t backlog_end;  /* not doubted before this version; 0: none */
 };
 
 /* A part that waits. */

@@ -5,7 +5,8 @@
  * A cursor is exact even within a transaction, and lists who still owes a part.
  *
  * A strand may have begun after its part of a transaction. So one that stays
- * away is asked for a SETTLED head: at that, no earlier part is left.
+ * away, and has no backlog, is asked for a SETTLED head: at that, no earlier
+ * part is left.
  *
  * A watch from now on begins in each group at another moment. It SETTLES by
  * discarding changes up to such heads, which includes all half transactions. */
@@ -14,7 +15,13 @@
 #include "proto/base/planted.h"
 #include "proto/levels.h"
 
-enum { DOUBT_MS = 250 };
+enum {
+    DOUBT_MS = 250,
+    /* Once the watch is ready, a part is seldom missing. Within this time, a
+     * group with a backlog says so in a progress mark. */
+    READY_DOUBT_MS = WATCH_PROGRESS_DEFAULT_MS * 3 / 2,
+    MARK_WAIT_MAX_MS = 5000,
+};
 
 static struct txn_source *source_of(const struct strand *x)
 {
@@ -71,17 +78,30 @@ bool watch_whole_waits(const struct coat_watch *w)
     return w->merge.turn || w->settles;
 }
 
+/* Returns true until the strand reaches the head that its group had reported at
+ * the first call. That may take a progress mark, so those must be frequent. */
+static bool has_backlog(struct strand *x)
+{
+    if (!x->backlog_end)
+        x->backlog_end = x->anchor.latest.version;
+    if (x->place.version >= x->backlog_end || x->place.over ||
+        x->watch->progress > MARK_WAIT_MAX_MS)
+        x->backlog_end = 0;
+    return x->backlog_end;
+}
+
 void watch_whole_tick(struct coat_watch *w)
 {
     const instant now = engine_now(w->flow.client);
 
     if (w->paused || !instant_reached(now, w->doubt_at))
         return;
-    w->doubt_at = instant_add(now, MS(DOUBT_MS));
+    w->doubt_at =
+        instant_add(now, MS(w->told_ready ? READY_DOUBT_MS : DOUBT_MS));
     for (struct txn_source *s = w->merge.v; s < w->merge.v + w->merge.n; s++) {
-        const struct strand *x = strand_in(w, s->group);
+        struct strand *x = strand_in(w, s->group);
 
-        if (!txn_source_doubt(s))
+        if ((x && has_backlog(x)) || !txn_source_doubt(s))
             continue;
         for (unsigned i = 0; i < w->n_strands; i++)
             if (!x || x == w->strands[i])

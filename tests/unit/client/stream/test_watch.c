@@ -141,6 +141,43 @@ TEST(a_watch_asks_again_when_it_is_offered_steps)
     stop(t);
 }
 
+/* Returns true if the strand has not been asked again after `ms`. */
+static bool keeps_request(struct fixture *t, struct strand *x, unsigned ms)
+{
+    for (unsigned i = 0; i < ms; i += 10, t->loop.time += 10)
+        watch_whole_tick(x->watch);
+    return x->asked;
+}
+
+/* Broken: a group with a backlog gets new requests for each transaction. Or a
+ * watch that began after a group's part waits for it forever. */
+TEST(a_group_is_not_asked_again_while_its_part_waits)
+{
+    struct fixture *t = begin(3);
+    struct seen *s = calloc(1, sizeof *s);
+    struct coat_watch_options o = COAT_WATCH_OPTIONS;
+    struct strand *x;
+    uint64_t began;
+
+    t->f.map->level = LEVEL_OF_WHOLE_TRANSACTIONS - 1; /* need not settle */
+    o.flags = COAT_WATCH_TRANSACTIONS;
+    start_watch(t, &o, s);
+    x = s->watch->strands[0];
+    began = t->loop.time;
+    s->watch->doubt_at.ms = 0;
+    txn_merge_source(&s->watch->merge, x->place.group)->named[0].round = 1;
+    assert_true(keeps_request(t, x, WATCH_PROGRESS_DEFAULT_MS));
+    x->anchor.latest.version = x->place.version + 1; /* it says that it lags */
+    assert_true(keeps_request(t, x, 60000));
+    x->place.version++;
+    x->anchor.latest.version++; /* later writes do not prolong the wait */
+    assert_false(keeps_request(t, x, 2000));
+    t->loop.time = began;
+    coat_watch_stop(s->watch);
+    free(s);
+    stop(t);
+}
+
 /* Leaders change and connections break between any two parts; a transaction
  * may have been told in half. Broken: an event comes twice, or never. */
 TEST(nothing_is_lost_or_told_twice_when_leaders_change)
