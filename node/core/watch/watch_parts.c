@@ -151,6 +151,9 @@ static void tell(struct shard *s, struct watch *w, struct effects *fx)
     w->out_events = 0;
     watch_queue_charge(&s->watches->queue, &w->ticket,
                        PART_WINDOW_BYTES + w->sending.size);
+    if (w->ticket.charge)
+        shard_wake_by(&s->watches->next_progress,
+                      instant_add(s->now, MS(WINDOW_MS)));
     part_out(s, w, fx);
 }
 
@@ -161,6 +164,8 @@ static void tell_position(struct shard *s, struct watch *w, struct effects *fx)
 {
     const size_t before = w->sending.cap;
 
+    if (w->state == WATCH_LIVE && !w->out_events)
+        w->sent = w->after = through_of(w);
     watch_part_begin(&w->sending);
     watch_account(s->watches, before, w->sending.cap);
     watch_part_end(&w->sending, 0, w->sent, w->replica->applied_clock_ms, 0);
@@ -223,10 +228,12 @@ static void tick(struct shard *s, struct effects *fx)
         const instant due = queued
                                 ? instant_add(w->taken_at, quiet)
                                 : instant_add(w->told_at, MS(w->progress_ms));
+        const instant freed = instant_add(w->told_at, MS(WINDOW_MS));
 
-        if (w->ticket.charge &&
-            instant_since(s->now, w->told_at).ms >= WINDOW_MS)
+        if (w->ticket.charge && instant_reached(s->now, freed))
             watch_queue_charge(&x->queue, &w->ticket, 0);
+        else if (w->ticket.charge)
+            shard_wake_by(&next, freed);
         if (w->state == WATCH_ENDED || w->in_flight)
             continue;
         if (!instant_reached(s->now, due)) {

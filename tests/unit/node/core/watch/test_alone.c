@@ -475,3 +475,53 @@ FIXTURE_TEST(a_crowd_gets_a_value_that_the_history_lacks)
     put("a", slice_of(bytes, sizeof bytes));
     assert_int_equal(all_turns(), 20);
 }
+
+/* Would break: the cursors of idle watches fall out of the history. */
+FIXTURE_TEST(idle_watches_that_wait_report_the_newest_position)
+{
+    struct watch_part part;
+    unsigned told = 0;
+
+    gather(true, 0);
+    put("c", slice_str("v"));
+    s.now.ms += WATCH_PROGRESS_DEFAULT_MS;
+    for (unsigned i = 0; i < 10; i++, s.now.ms += 10) {
+        s.watches->next_progress = s.now; /* as for another client's watch */
+        crowd_turn();
+        for (unsigned k = 0; k < fx.n; k++, told++) {
+            assert_int_equal(watch_part_decode(fx.v[k].watch.part, &part),
+                             STATUS_OK);
+            assert_int_equal(part.through, r.watched->recent.through);
+        }
+        if (fx.n)
+            taken();
+    }
+    assert_int_equal(told, CROWD + 1);
+}
+
+/* Would break: no timer frees the window that unread parts hold, so the other
+ * clients of a relay get no changes. */
+FIXTURE_TEST(unread_parts_free_their_window_in_time)
+{
+    static uint8_t bytes[WATCH_WINDOW_BYTES];
+    const struct watch_request m = {
+        .group = 1, .flags = WATCH_FROM_NOW, .kind = WATCH_PREFIX,
+        .begin = slice_str("a"), .slot = WATCH_ANY_SLOT,
+        .progress_ms = WATCH_PROGRESS_MAX_MS};
+    const uint64_t until = s.now.ms + 1500;
+
+    for (unsigned i = 0; i <= WATCH_FEW; i++)
+        watch_so(&m);
+    make_live();
+    put("a", slice_of(bytes, sizeof bytes));
+    crowd_turn();
+    assert_int_equal(sent.keys, 1);
+    assert_true(watches_wake_at(&s).ms < until);
+    s.now.ms += 500;
+    s.watches->next_progress = s.now; /* as for another client's watch */
+    crowd_turn();
+    assert_true(watches_wake_at(&s).ms < until);
+    s.now = watches_wake_at(&s);
+    crowd_turn();
+    assert_int_equal(sent.keys, 1);
+}
