@@ -24,6 +24,7 @@ enum {
     AGAIN_MS = 10,    /* retry delay when the read pool is full */
     HANDOVER_MS = 3,  /* a batch waits this long for a lock's next holder */
     TURN_QUEUES = 512, /* keys read per loop iteration */
+    TURN_WAKES = 1024, /* waits woken per loop iteration */
     TURN_REPLY_BYTES = 4 << 20, /* key event bytes per loop iteration */
 };
 
@@ -397,10 +398,13 @@ static void reply_ready(struct shard *s, const struct wait *w, uint64_t version,
 }
 
 /* Wakes the waits that the value `v` with `count` elements can satisfy. Both
- * are zero if the key is absent. */
+ * are zero if the key is absent. Beyond the budget, the key is read again. */
 static void wake(struct shard *s, struct queue *q, const struct layout_value *v,
                  uint64_t count, struct effects *fx)
 {
+    /* Each key wakes at least one, so that no herd starves another key. */
+    const unsigned wakes_max = MAX_OF(s->blocked->wakes + 1, TURN_WAKES);
+
     for (struct wait *w = TAILQ_FIRST(&q->waits), *next; w; w = next) {
         bool takes = w->asked.kind == AWAIT_ELEMENTS;
         next = TAILQ_NEXT(w, in_queue);
@@ -411,6 +415,11 @@ static void wake(struct shard *s, struct queue *q, const struct layout_value *v,
                 return;
             continue;
         }
+        if (s->blocked->wakes >= wakes_max) {
+            queue_mark(s->blocked, q);
+            return;
+        }
+        s->blocked->wakes++;
         reply_ready(s, w, v->version, fx);
         if (!(takes || w->consumers) || !is_reachable(s, w)) {
             wait_drop(s->blocked, w);
@@ -706,6 +715,7 @@ void blocked_turn(struct shard *s, struct effects *fx)
         end_handover(s);
     if (instant_reached(s->now, b->next_sweep))
         sweep(s, fx);
+    b->wakes = 0;
     b->next_check = INSTANT_NEVER;
     for (unsigned n = 0; (q = TAILQ_FIRST(&b->dirty)); n++) {
         struct replica *r = shard_find(s, q->group);

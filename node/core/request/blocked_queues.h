@@ -73,6 +73,7 @@ struct blocked {
     LIST_HEAD(, wait) all;
     TAILQ_HEAD(, queue) dirty;
     unsigned count;     /* number of waits */
+    unsigned wakes;     /* waits woken since the last turn */
     size_t bytes;       /* total size of the queues' keys */
     size_t batch_bytes; /* total size of the waits in batches */
     bool needs_review;  /* the current apply step may have ended waits */

@@ -738,3 +738,46 @@ TEST(an_expired_wait_keeps_its_place_for_a_second)
     assert_int_equal(kept_by(leader), 0);
     end();
 }
+
+static unsigned answered, step_answers_max, before_bystander;
+
+static void count_step_answers(void *arg UNUSED, struct sim_loop *l UNUSED)
+{
+    step_answers_max =
+        MAX_OF(step_answers_max, waits[WAITS].answers - answered);
+    answered = waits[WAITS].answers;
+    if (!waits[0].answers)
+        before_bystander = answered;
+}
+
+/* Would break: all readers of a key are answered in one turn, which holds the
+ * loop; or those beyond a turn's budget are never woken; or another key's
+ * reader waits for them all. */
+TEST(many_readers_are_woken_in_several_turns)
+{
+    enum { READERS = 5000 };
+    const struct operation set = {.op = OP_SET, .key = slice_str("{jobs}2"),
+                                  .value = key};
+    struct sim_node *leader = begin();
+
+    call("rpush", "a");
+    assert_int_equal(ask_op(leader, "", set, NULL)->status, STATUS_OK);
+    t.c.judge.stepped = count_step_answers;
+    for (unsigned i = 1; i <= READERS; i++) {
+        uint8_t room[AWAIT_BYTES];
+        const struct await a = {.kind = AWAIT_CHANGE, .id = i, .key = key,
+                                .type = LAYOUT_TYPE_LIST};
+        struct request q = {.from = {.conn = WAIT_CONN, .id = WAITS},
+                            .operation = await_encode(&a, room),
+                            .deadline = {t.c.now + AWAIT_MS}};
+        loop_request(&t.c, &leader->loops[0], &q);
+    }
+    send_await(leader, (struct await){.kind = AWAIT_CHANGE, .key = set.key,
+                                      .type = LAYOUT_TYPE_BYTES}, AWAIT_MS);
+    assert_waits("w");
+    assert_in_range(before_bystander, 0, READERS / 4);
+    assert_int_equal(answered, READERS);
+    assert_int_equal(waits[WAITS].status, STATUS_OK);
+    assert_in_range(step_answers_max, 1, READERS / 4);
+    end();
+}
