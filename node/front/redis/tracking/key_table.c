@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+enum { TURN_INTERESTS = 20000 };
+
 void key_table_init(struct key_table *t, uint64_t seed)
 {
     *t = (struct key_table){.seed = seed};
@@ -19,7 +21,7 @@ uint64_t key_table_hash(const struct key_table *t, unsigned database,
 static uint64_t pair_hash(const struct tracked_key *key,
                           const struct key_reader *reader)
 {
-    const uintptr_t address = (uintptr_t)reader;
+    const uintptr_t address = (uintptr_t)reader->set;
 
     return XXH3_64bits_withSeed(&address, sizeof address, key->by_name.hash);
 }
@@ -48,7 +50,7 @@ static struct key_interest *find_pair(const struct key_table *t,
 
     for (; x; x = hash_table_next(x)) {
         struct key_interest *i = CONTAINER_OF(x, struct key_interest, by_pair);
-        if (i->key == key && i->reader == reader)
+        if (i->key == key && i->set == reader->set)
             return i;
     }
     return NULL;
@@ -84,10 +86,14 @@ void key_table_add(struct key_table *t, struct key_reader *reader,
     TAILQ_INSERT_TAIL(&t->order, key, in_order);
     if (find_pair(t, key, reader))
         return;
+    if (!reader->set) {
+        reader->set = xcalloc(1, sizeof *reader->set);
+        reader->set->reader = reader;
+    }
     i = xmalloc(sizeof *i);
-    *i = (struct key_interest){.key = key, .reader = reader};
+    *i = (struct key_interest){.key = key, .set = reader->set};
     LIST_INSERT_HEAD(&key->interests, i, in_key);
-    LIST_INSERT_HEAD(&reader->interests, i, in_reader);
+    LIST_INSERT_HEAD(&reader->set->interests, i, in_reader);
     hash_table_add(&t->interests, &i->by_pair, pair_hash(key, reader));
     t->bytes += sizeof *i;
 }
@@ -109,11 +115,34 @@ void key_table_remove(struct key_table *t, struct key_interest *interest)
     free(key);
 }
 
+static void free_dropped(struct key_table *t)
+{
+    while (t->dropped && t->swept < TURN_INTERESTS) {
+        struct key_set *set = t->dropped;
+
+        if (LIST_EMPTY(&set->interests)) {
+            t->dropped = set->next_dropped;
+            free(set);
+        } else {
+            key_table_remove(t, LIST_FIRST(&set->interests));
+            t->swept++;
+        }
+    }
+}
+
 void key_table_remove_all(struct key_table *t, struct key_reader *reader)
 {
-    for (struct key_interest *i = LIST_FIRST(&reader->interests), *next; i;
-         i = next) {
-        next = LIST_NEXT(i, in_reader);
-        key_table_remove(t, i);
-    }
+    if (!reader->set)
+        return;
+    reader->set->reader = NULL;
+    reader->set->next_dropped = t->dropped;
+    t->dropped = reader->set;
+    reader->set = NULL;
+    free_dropped(t);
+}
+
+void key_table_sweep(struct key_table *t)
+{
+    t->swept = 0;
+    free_dropped(t);
 }

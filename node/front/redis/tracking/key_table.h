@@ -15,7 +15,7 @@ struct key_interest {
     struct hash_table_item by_pair;
     LIST_ENTRY(key_interest) in_key, in_reader;
     struct tracked_key *key;
-    struct key_reader *reader;
+    struct key_set *set;
 };
 
 struct tracked_key {
@@ -26,14 +26,22 @@ struct tracked_key {
     uint8_t name[];
 };
 
+struct key_set {
+    LIST_HEAD(, key_interest) interests;
+    struct key_reader *reader; /* NULL: the set waits for key_table_sweep() */
+    struct key_set *next_dropped;
+};
+
 /* A client's tracked keys. A zeroed struct has none. */
 struct key_reader {
-    LIST_HEAD(, key_interest) interests;
+    struct key_set *set;
 };
 
 struct key_table {
     struct hash_table keys, interests;
     TAILQ_HEAD(, tracked_key) order; /* least recently read first */
+    struct key_set *dropped;
+    unsigned swept; /* interests freed in this turn; at its limit if any wait */
     size_t bytes;
     uint64_t seed;
 };
@@ -49,7 +57,11 @@ void key_table_add(struct key_table *t, struct key_reader *reader,
 /* Stops tracking a key for one client, and frees the key if no other client
  * tracks it. */
 void key_table_remove(struct key_table *t, struct key_interest *interest);
+/* Stops tracking all keys of `reader`. Those beyond the turn's budget stay in
+ * the table, without a reader. */
 void key_table_remove_all(struct key_table *t, struct key_reader *reader);
+/* Begins a turn by freeing some of those. */
+void key_table_sweep(struct key_table *t);
 
 /* These look up a tracked key, and one client's entry for it. Both return NULL
  * if there is none. */

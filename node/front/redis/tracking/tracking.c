@@ -126,6 +126,13 @@ static void leave_feed(struct redis *d)
 
 /* ---- invalidations ---- */
 
+static void invalidate_for(struct key_reader *reader,
+                           const struct invalidation *x)
+{
+    if (reader)
+        tracker_invalidate(CONTAINER_OF(reader, struct tracker, reader), x);
+}
+
 /* Invalidates one changed key. Returns the work done, in steps. */
 static int64_t process_change(struct tracking *x, const uint64_t *keyspaces,
                               const struct key_event_row *row)
@@ -154,8 +161,7 @@ static int64_t process_change(struct tracking *x, const uint64_t *keyspaces,
     key = key_table_find(&x->table, change.database, row->key);
     for (i = key ? LIST_FIRST(&key->interests) : NULL; i; i = next, steps++) {
         next = LIST_NEXT(i, in_key);
-        tracker_invalidate(CONTAINER_OF(i->reader, struct tracker, reader),
-                           &change);
+        invalidate_for(i->set->reader, &change);
     }
     LIST_FOREACH(t, &x->by_prefix, in_mode) {
         tracker_invalidate(t, &change);
@@ -199,7 +205,7 @@ static void evict(struct redis *d)
                              (most && table->keys.count > most); steps++) {
         const struct tracked_key *key = TAILQ_FIRST(&table->order);
         struct key_interest *i = LIST_FIRST(&key->interests);
-        struct tracker *t = CONTAINER_OF(i->reader, struct tracker, reader);
+        struct key_reader *reader = i->set->reader;
         struct invalidation x = {INVALIDATE_UNTRACKED, key->database, {0}, 0};
         if (steps >= TURN_STEPS &&
             table->bytes <= budget(BUDGET_REDIS_TRACKING)) {
@@ -210,7 +216,7 @@ static void evict(struct redis *d)
         buf_append(&name, key->name, key->size);
         x.key = buf_slice(&name);
         key_table_remove(table, i);
-        tracker_invalidate(t, &x);
+        invalidate_for(reader, &x);
     }
     buf_release(&name);
 }
@@ -315,7 +321,8 @@ void redis_tracking_turn(struct redis *d)
         shared_feed_turn(d, now);
     if (!x->wanted)
         return;
-    if (x->clients || x->pauses)
+    key_table_sweep(&x->table);
+    if (x->clients || x->pauses || x->table.dropped)
         x->wanted_until = instant_add(now, MS(LINGER_MS));
     if (instant_reached(now, x->wanted_until)) {
         leave_feed(d);
@@ -335,5 +342,7 @@ void redis_tracking_turn(struct redis *d)
         next = LIST_NEXT(t, in_pending);
         tracker_send(t);
     }
+    if (x->table.dropped)
+        redis_hurry(d);
     update_totals(x);
 }

@@ -314,6 +314,33 @@ FIXTURE_TEST(a_flush_follows_the_values_under_way)
     assert_int_equal(staged.door->tracking->table.bytes, 0);
 }
 
+/* Breaks if a flush frees a large table in one turn, or if keys that wait to be
+ * freed are invalidated again, or take those along that were read since. */
+FIXTURE_TEST(a_flush_frees_many_keys_in_several_turns)
+{
+    enum { KEYS = 100000 };
+    struct key_table *table;
+
+    track("client tracking on");
+    table = &staged.door->tracking->table;
+    key_table_add(table, &client->tracker->reader, 0, slice_str("a"));
+    key_table_add(table, &client->tracker->reader, 0, slice_str("b"));
+    for (unsigned i = 0; i < KEYS; i++)
+        key_table_add(table, &client->tracker->reader, 0,
+                      slice_of(&i, sizeof i));
+    staged.now.ms += FEED_STALE_MS;
+    redis_tracking_turn(staged.door);
+    assert_in_range(table->keys.count, KEYS / 2, KEYS);
+    key_table_add(table, &client->tracker->reader, 0, slice_str("a"));
+    changes("b", 2);
+    for (unsigned i = 0; i < 10; i++)
+        staged_turn();
+    staged_hears(client, FLUSH);
+    assert_int_equal(table->keys.count, 1);
+    changes("a", 3);
+    staged_hears(client, STALE("a"));
+}
+
 /* Teardown. Asserts that the node stops following key changes within a minute
  * after the last client turns tracking off. */
 static void apply_filter(void)
