@@ -28,6 +28,7 @@ void close_conn(struct conn *c, enum status why, const char *detail)
     IN_PLACE_OF(conn_close);
 void peer_of(const struct conn *c, char *text) IN_PLACE_OF(conn_peer);
 void pause_conn(struct conn *c) IN_PLACE_OF(conn_pause);
+unsigned batch_max(const struct conn *c) IN_PLACE_OF(conn_batch_max);
 void gather_conn(struct conn *c) IN_PLACE_OF(conn_gather);
 void hold_conn(struct conn *c, conn_hold_check *check) IN_PLACE_OF(conn_hold);
 void resume_conn(struct conn *c) IN_PLACE_OF(conn_resume);
@@ -49,6 +50,11 @@ bool reach_all(const struct node *n, const struct cluster_map *map)
 struct buf *begin_bytes(struct conn *c)
 {
     return c->closed ? NULL : &c->out;
+}
+
+unsigned batch_max(const struct conn *c UNUSED)
+{
+    return UINT_MAX;
 }
 
 void hold_conn(struct conn *c, conn_hold_check *check)
