@@ -43,7 +43,7 @@ struct read *read_new(struct read_pool *p, size_t key_size)
     r->next = NULL;
     r->serial = ++p->serial;
     r->stale = r->meta = r->backup = r->archive = r->absence = r->wide = false;
-    r->confirmed = r->may_lease = false;
+    r->confirmed = r->may_lease = r->expires = false;
     r->in_lane = r->rereads = r->overtaken = r->swept = false;
     r->after = r->index = r->due_ms = r->view = r->term = 0;
     r->snapshot.step = 0;
