@@ -225,7 +225,7 @@ static void flush_if_wanted(struct store *s)
 static void workers_read_whole_states_while_all_goes_on(void **state)
 {
     enum { WORKERS = 2, ROUNDS = 150 };
-    struct store_env_options options = {.group_flush_bytes = 128 * 1024};
+    struct store_env_options options = {.group_flush_bytes = 128 << 10};
     struct reading r = {0};
     struct write_set w = {0};
     struct fixture f;

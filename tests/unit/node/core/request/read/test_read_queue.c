@@ -355,7 +355,7 @@ TEST(a_running_job_is_progress_only_for_the_leader)
 
     submit(0, "SMEMBERS");
     for (unsigned i = 0; i < 4; i++) {
-        trial_run(&t, 2 * PROGRESS_EVERY_MS);
+        trial_run(&t, UINT64_C(2) * PROGRESS_EVERY_MS);
         progress_list_groups(s, &groups);
         assert_true(groups.size);
         for (size_t at = 0; at < groups.size; at += sizeof(uint32_t))
