@@ -9,10 +9,10 @@
 #include "client/stream/scan_snapshot.h"
 #include "client/stream/watch.h"
 
-struct coat_client *embedded_client_new(struct uv_loop_s *loop,
-                                        struct coat_options options,
-                                        struct stream *(*open)(void *user),
-                                        void *user)
+struct coat_client *embedded_client_new(
+    struct uv_loop_s *loop, struct coat_options options,
+    struct stream *(*open)(void *user),
+    void (*on_served)(void *user, uint32_t group, duration took), void *user)
 {
     char error[COAT_ERROR_MAX];
     struct coat_client *c;
@@ -25,17 +25,10 @@ struct coat_client *embedded_client_new(struct uv_loop_s *loop,
     assert(c);
     c->settings.timeout_is_firm = true;
     c->open = open;
+    c->on_served = on_served;
     c->open_user = user;
     snprintf(c->peers->text, sizeof c->peers->text, "the cluster");
     return c;
-}
-
-duration embedded_client_take_wait(struct coat_client *c)
-{
-    const duration longest = c->longest_wait;
-
-    c->longest_wait = MS(0);
-    return longest;
 }
 
 /* A node refuses at once for a group without a leader. */
@@ -48,22 +41,47 @@ static bool lacks_leader(const struct request *r, instant now)
             instant_since(now, r->since).ms < ACCEPTED_MS);
 }
 
-static void extend(void *client, uint64_t id, void *request)
+/* Even a stuck group refuses an attempt after 3 s, and a write's second one is
+ * sent after 1 s. A request that has no answer by then, or a read without room
+ * for its reply, waits for the node. */
+static bool waits_for_node(const struct request *r, instant now)
 {
-    struct coat_client *c = client;
+    enum { ANSWERED_MS = 4500 };
+
+    if (r->refusal)
+        return r->refusal == STATUS_BUSY && !request_is_write(r);
+    return r->place != REQUEST_PARKED &&
+           instant_since(now, r->began).ms >= ANSWERED_MS;
+}
+
+struct extension {
+    struct coat_client *client;
+    embedded_advances *advances;
+};
+
+static void extend(void *extension, uint64_t id, void *request)
+{
+    const struct extension *x = extension;
+    struct coat_client *c = x->client;
+    const struct cluster_map *map = c->routes.map;
     struct request *r = request;
 
     if (r->deadline.ms >= c->extended_until.ms || r->abandoned ||
         lacks_leader(r, engine_now(c)))
         return;
+    if (map && r->consistency != CONSISTENCY_STALE &&
+        !waits_for_node(r, engine_now(c)) &&
+        !x->advances(c->open_user, map->groups[engine_group_of(c, r)].id))
+        return;
     r->deadline = c->extended_until;
     calls_set_deadline(&c->calls, id, r->deadline);
 }
 
-void embedded_client_extend(struct coat_client *c, duration left)
+void embedded_client_extend(struct coat_client *c, duration left,
+                            embedded_advances *advances)
 {
     c->extended_until = instant_add(engine_now(c), left);
-    calls_postpone(&c->calls, MS(0), extend, c);
+    calls_postpone(&c->calls, MS(0), extend, &(struct extension){c, advances});
 }
 
 static void abandon(void *lane, uint64_t id UNUSED, void *request)
@@ -87,6 +105,18 @@ void embedded_watch_resume(struct coat_watch *watch)
 bool embedded_watch_is_in_doubt(const struct coat_watch *watch)
 {
     return watch_is_in_doubt(watch);
+}
+
+bool embedded_watch_advances(const struct coat_watch *watch,
+                             embedded_advances *advances)
+{
+    for (unsigned i = 0; i < watch->n_strands; i++) {
+        const struct strand *x = watch->strands[i];
+        if (!x->place.over && (x->failures || !x->heard) &&
+            !advances(watch->flow.client->open_user, x->place.group))
+            return false;
+    }
+    return true;
 }
 
 void embedded_scan_resume(struct coat_scan *scan)

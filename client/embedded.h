@@ -11,11 +11,12 @@ struct stream;
 
 /* A client that opens no socket: each of its connections comes from `open`,
  * which returns NULL on failure. The node behind it forwards requests and
- * relays watches. `options` must be valid, and its endpoints are ignored. */
-struct coat_client *embedded_client_new(struct uv_loop_s *loop,
-                                        struct coat_options options,
-                                        struct stream *(*open)(void *user),
-                                        void *user);
+ * relays watches. `options` must be valid, and its endpoints are ignored.
+ * `on_served` hears of each request that was served, except long polls. */
+struct coat_client *embedded_client_new(
+    struct uv_loop_s *loop, struct coat_options options,
+    struct stream *(*open)(void *user),
+    void (*on_served)(void *user, uint32_t group, duration took), void *user);
 
 /* Like coat_delete_range(). `*out` is valid until `on_count` is called. */
 enum coat_status embedded_delete_range(struct coat_client *client,
@@ -26,12 +27,12 @@ enum coat_status embedded_delete_range(struct coat_client *client,
  * may be before this returns. Not from a callback of the client. */
 void embedded_delete_range_cancel(struct deleting *d);
 
-/* Returns the longest time, rounded up, that a request took which was served
- * since the last call; 0 if none was. Long polls do not count. */
-duration embedded_client_take_wait(struct coat_client *c);
-/* Leaves each outstanding request at least this much time, unless its group has
- * no leader. */
-void embedded_client_extend(struct coat_client *c, duration left);
+/* Returns true while a group makes progress. It gets the client's `user`. */
+typedef bool embedded_advances(void *user, uint32_t group);
+/* Leaves each outstanding request at least this much time, if its group has a
+ * leader and advances, or if it waits for the node and not for its group. */
+void embedded_client_extend(struct coat_client *c, duration left,
+                            embedded_advances *advances);
 /* Ends the requests of this lane when a busy node next refuses them. */
 void embedded_client_abandon(struct coat_client *c, unsigned lane);
 
@@ -42,6 +43,9 @@ void embedded_scan_resume(struct coat_scan *scan);
 
 /* Returns true while the watch may be missing changes of some group. */
 bool embedded_watch_is_in_doubt(const struct coat_watch *watch);
+/* Returns true if all groups advance that the watch has yet to hear from. */
+bool embedded_watch_advances(const struct coat_watch *watch,
+                             embedded_advances *advances);
 
 /* Calls `on_wait` whenever the scan has no more entries until a page comes. */
 void embedded_scan_on_wait(struct coat_scan *scan, void (*on_wait)(void *user));

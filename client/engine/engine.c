@@ -587,9 +587,10 @@ static bool answered(struct coat_client *c, struct request *r,
 {
     if (o->status != STATUS_OK && o->status != STATUS_NOT_FOUND)
         return false;
-    if (c->open && r->op != REQUEST_AWAIT)
-        c->longest_wait.ms = MAX_OF(
-            c->longest_wait.ms, instant_since(engine_now(c), r->began).ms + 1);
+    if (c->on_served && r->op != REQUEST_AWAIT && c->routes.map)
+        c->on_served(c->open_user,
+                     c->routes.map->groups[engine_group_of(c, r)].id,
+                     instant_since(engine_now(c), r->began));
     if (is_early(c, r))
         engine_ready(c, r);
     else

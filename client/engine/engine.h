@@ -163,7 +163,7 @@ struct coat_client {
     struct conn_set *set;
     struct stream *(*open)(void *user); /* embedded.h; NULL: it dials */
     void *open_user;
-    duration longest_wait; /* embedded_client_take_wait() */
+    void (*on_served)(void *user, uint32_t group, duration took); /* likewise */
     instant extended_until; /* embedded_client_extend() */
     struct tls_hub *tls; /* NULL: plain */
     struct tls_renewal renewal;

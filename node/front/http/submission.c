@@ -8,7 +8,10 @@
 #include "node/front/http/server.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/memory/memory_limit.h"
+#include "proto/call/eval.h"
 #include "proto/identity.h"
+#include "proto/op/round.h"
+#include "proto/slot.h"
 
 enum {
     /* Timeout of one attempt, as the leader may change. */
@@ -47,12 +50,20 @@ static void finish(struct submission *s, struct reply r)
 static void extend_deadline(struct submission *s)
 {
     const struct shard *shard = exchange_loop(s->x)->shard;
+    const struct request *q = &s->request;
+    const struct map_keyspace *k =
+        shard ? map_keyspace_named(shard_map(shard), q->keyspace) : NULL;
+    uint16_t slot;
     instant end;
 
-    if (!shard || !s->patience.ms)
+    if (!k || !s->patience.ms)
         return;
-    end =
-        instant_add(progress_reported(shard, s->request.keyspace), s->patience);
+    slot = q->operation.flags & OPERATION_ANY_GROUP
+               ? round_slot(k->id)
+               : slot_in(q->internal_keyspace ? EVAL_STORE_KEYSPACE : k->id,
+                         q->operation.key);
+    end = instant_add(progress_reported_for(shard, q->keyspace, slot),
+                      s->patience);
     if (end.ms > s->request.deadline.ms)
         s->request.deadline = end;
 }

@@ -19,6 +19,7 @@ enum {
     RUNNING_SCANS_MAX = 64, /* per client */
     RUNNING_DELETES_MAX = 4, /* of ranges; each has up to 513 requests */
     IDLE_TICKS = 300,
+    FRESH_MS = 2000, /* a late answer shows this long that its group works */
 };
 
 static const char shared_address[] = "http:0";
@@ -41,6 +42,7 @@ struct pool {
     TAILQ_HEAD(pooled_list, pooled) clients; /* most recently used first */
     unsigned count;
     instant progress; /* when a request that had to wait was last served */
+    instant served[GROUP_COUNT_MAX]; /* the same, by group ID modulo that */
     struct kv_backlog backlog;
     struct kv_queue waiting; /* requests that need a new client */
     uv_idle_t wakeup;        /* resumes requests outside library callbacks */
@@ -137,6 +139,27 @@ static instant patient_until(const struct pool *pool, const char *keyspace)
     return (instant){ms ? ms + KV_TIMEOUT_DEFAULT_MS : 0};
 }
 
+static void on_served(void *user, uint32_t group, duration took)
+{
+    struct pooled *c = user;
+
+    if (c->pool && (took.ms >= PROGRESS_EVERY_MS || !TAILQ_EMPTY(&c->waiting)))
+        c->pool->progress = c->pool->served[group % GROUP_COUNT_MAX] =
+            node_now();
+}
+
+static bool advances(void *user, uint32_t group)
+{
+    const struct pooled *c = user;
+    const struct shard *s = c->pool->l->shard;
+    const instant served = c->pool->served[group % GROUP_COUNT_MAX];
+    const struct map_keyspace *k =
+        s ? map_keyspace_named(shard_map(s), slice_str(c->keyspace)) : NULL;
+
+    return k && (progress_in_group(s, group) || progress_in_rounds(s, k->id) ||
+                 instant_since(node_now(), served).ms < FRESH_MS);
+}
+
 /* Extends default timeouts while the node makes progress, ends overdue waits,
  * and closes idle clients, at once if their login has ended. */
 static void tick(void *state)
@@ -146,15 +169,11 @@ static void tick(void *state)
     struct pooled *next;
 
     for (struct pooled *c = TAILQ_FIRST(&pool->clients); c; c = next) {
-        const duration waited = embedded_client_take_wait(c->client.library);
-        instant until;
+        const instant until = patient_until(pool, c->keyspace);
         next = TAILQ_NEXT(c, link);
-        if (waited.ms >= (TAILQ_EMPTY(&c->waiting) ? PROGRESS_EVERY_MS : 1))
-            pool->progress = now;
-        until = patient_until(pool, c->keyspace);
         if (c->patient && c->users && !instant_reached(now, until))
-            embedded_client_extend(c->client.library,
-                                   instant_since(until, now));
+            embedded_client_extend(c->client.library, instant_since(until, now),
+                                   advances);
         kv_backlog_expire(&c->waiting, now, until,
                           "timed out waiting for earlier requests of this user "
                           "and host");
@@ -241,7 +260,7 @@ static struct pooled *add(struct pool *pool, const struct login_context *login,
     options.requests_max = REQUESTS_MAX;
     options.bytes_max = budget(BUDGET_CLIENT_INPUT); /* above intake.c's */
     c->client.library =
-        embedded_client_new(pool->l->uv, options, open_stream, c);
+        embedded_client_new(pool->l->uv, options, open_stream, on_served, c);
     TAILQ_INSERT_HEAD(&pool->clients, c, link);
     pool->count++;
     return c;
@@ -306,11 +325,12 @@ struct kv_client *kv_pool_acquire(struct exchange *x,
     return &c->client;
 }
 
-duration kv_pool_time_left(const struct kv_client *client)
+duration kv_pool_time_left(const struct kv_client *client,
+                           const struct coat_watch *watch)
 {
     const struct pooled *c = CONTAINER_OF(client, struct pooled, client);
 
-    return c->patient
+    return c->patient && embedded_watch_advances(watch, advances)
                ? instant_since(patient_until(c->pool, c->keyspace), node_now())
                : MS(0);
 }

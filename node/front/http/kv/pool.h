@@ -28,14 +28,16 @@ struct kv_client {
  * handler is then called again (backlog.h). The wait is deducted from the
  * timeout in `q`, except for a scan, whose timeout applies to each page.
  *
- * The default timeout counts from the node's last progress: a report
- * (node/core/txn/progress.h), or an answer to a request that had to wait. */
+ * The default timeout counts from the last progress of what the request waits
+ * for, its group or the node: a report (node/core/txn/progress.h), or an answer
+ * to a request that had to wait. */
 struct kv_client *kv_pool_acquire(struct exchange *x,
                                   const struct http_request *r,
                                   enum kv_operation operation,
                                   struct kv_query *q);
-/* Returns how much of the default timeout that progress has left. */
-duration kv_pool_time_left(const struct kv_client *client);
+/* Returns how much of the default timeout that progress has left a watch. */
+duration kv_pool_time_left(const struct kv_client *client,
+                           const struct coat_watch *watch);
 void kv_pool_release(struct kv_client *client);
 
 #endif
