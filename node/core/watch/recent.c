@@ -203,8 +203,7 @@ size_t recent_bytes_after(const struct recent *h, uint64_t after)
     return bytes;
 }
 
-/* The event's bytes are ours: no decoder for what comes from elsewhere. */
-static void read_event(const uint8_t *at, struct watch_event *e)
+void recent_decode(const uint8_t *at, struct watch_event *e)
 {
     const uint8_t *p = at + WATCH_EVENT_BYTES;
 
@@ -242,7 +241,7 @@ enum recent_read recent_next(const struct recent *h,
     }
     row = c->bytes + at->offset;
     *keyspace = get_u32(row + 4);
-    read_event(row + ROW_HEADER, e);
+    recent_decode(row + ROW_HEADER, e);
     at->offset += ROW_HEADER + get_u32(row);
     if (!(e->flags & ONLY_KEY))
         return RECENT_EVENT;

@@ -71,6 +71,9 @@ bool recent_find(const struct recent *h, uint64_t after,
 /* Returns the size of the chunks that hold changes above `after`. */
 size_t recent_bytes_after(const struct recent *h, uint64_t after);
 
+/* Reads what watch_event_encode() wrote on this node. Nothing is checked. */
+void recent_decode(const uint8_t *at, struct watch_event *e);
+
 enum recent_read {
     RECENT_EVENT,
     RECENT_LARGE, /* its value was too large, or not listed (change.h) */

@@ -1,6 +1,7 @@
 /* watch_parts.c - fills the parts of watches that are behind, and sends all
  * parts. See watches.h. */
 #include <assert.h>
+#include <stdlib.h>
 
 #include "node/core/shard_state.h"
 #include "node/core/watch/anchors.h"
@@ -24,6 +25,50 @@ enum {
 
 /* No client takes a node for silent this soon. */
 static constexpr uint32_t QUIET_MS = 700;
+
+void watch_trim_large(struct watches *x, size_t bytes)
+{
+    for (struct large_event *l = TAILQ_FIRST(&x->large), *next;
+         l && x->large_bytes > bytes; l = next) {
+        next = TAILQ_NEXT(l, link);
+        TAILQ_REMOVE(&x->large, l, link);
+        x->large_bytes -= watch_event_bytes(&l->event);
+        free(l);
+    }
+}
+
+void watch_keep_large(struct shard *s, uint32_t group,
+                      struct recent_place place, const struct watch_event *e)
+{
+    struct watches *x = s->watches;
+    const size_t size = watch_event_bytes(e);
+    struct large_event *l = xmalloc(sizeof *l + size);
+    struct buf out = {l->bytes, 0, size};
+
+    watch_trim_large(x, WATCH_SHARD_BYTES - MIN_OF(size, WATCH_SHARD_BYTES));
+    *l = (struct large_event){.group = group, .place = place};
+    watch_event_encode(e, &out);
+    recent_decode(l->bytes, &l->event);
+    TAILQ_INSERT_TAIL(&x->large, l, link);
+    x->large_bytes += size;
+    shard_wake_by(&x->next_progress, instant_add(s->now, MS(WINDOW_MS)));
+}
+
+/* Completes the event that `w` has just read, behind `from`, if it is kept. */
+static bool find_large(const struct shard *s, const struct watch *w,
+                       struct recent_place from, struct watch_event *e)
+{
+    const uint32_t offset = from.chunk == w->at.chunk ? from.offset : 0;
+    const struct large_event *l;
+
+    TAILQ_FOREACH(l, &s->watches->large, link)
+        if (l->group == w->replica->group && l->event.version == e->version &&
+            l->place.chunk == w->at.chunk && l->place.offset == offset) {
+            *e = l->event;
+            return true;
+        }
+    return false;
+}
 
 /* Read the history up to the end or as far as this turn allows. False: it is
  * not kept any more. */
@@ -58,6 +103,11 @@ static bool catch_up(struct shard *s, struct watch *w, size_t *left)
             flush_views_enter(s, w, e.version)) {
             w->stored.notes = e.notes;
             return true;
+        }
+        if ((kind == RECENT_LARGE || watch_filter_lacks_document(w, &e)) &&
+            find_large(s, w, before, &e)) {
+            kind = RECENT_EVENT;
+            *left -= MIN_OF(*left, w->keys_only ? 0 : watch_event_bytes(&e));
         }
         w->untold = watch_filter_error(w, kind, &e);
         if (w->untold && e.type == LAYOUT_TYPE_PAGED) {
@@ -221,6 +271,7 @@ static void tick(struct shard *s, struct effects *fx)
     struct watches *x = s->watches;
     unsigned marks = WATCH_TURN_BYTES / PART_TURN_BYTES;
     instant next = INSTANT_NEVER;
+    bool behind = false;
 
     for (struct watch *w = LIST_FIRST(&x->all); w; w = LIST_NEXT(w, all_link)) {
         const bool queued = w->ticket.waits_in && w->ticket.rank != RANK_FEW;
@@ -230,6 +281,7 @@ static void tick(struct shard *s, struct effects *fx)
                                 : instant_add(w->told_at, MS(w->progress_ms));
         const instant freed = instant_add(w->told_at, MS(WINDOW_MS));
 
+        behind |= w->state == WATCH_BEHIND;
         if (w->ticket.charge && instant_reached(s->now, freed))
             watch_queue_charge(&x->queue, &w->ticket, 0);
         else if (w->ticket.charge)
@@ -247,6 +299,10 @@ static void tick(struct shard *s, struct effects *fx)
             next = s->now;
         }
     }
+    if (!behind)
+        watch_trim_large(x, 0);
+    else if (x->large_bytes)
+        shard_wake_by(&next, instant_add(s->now, MS(WINDOW_MS)));
     /* Many watches share their ticks, because each tick looks at them all. */
     x->next_progress.ms = MAX_OF(next.ms, s->now.ms + x->count / 512);
 }

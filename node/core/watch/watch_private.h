@@ -30,4 +30,10 @@ bool watch_has_room(const struct shard *s, const struct watch *w,
 void watch_append(struct shard *s, struct watch *w,
                   const struct watch_event *e);
 
+/* Copies `e`, which the history has at `place` without all of its content. */
+void watch_keep_large(struct shard *s, uint32_t group,
+                      struct recent_place place, const struct watch_event *e);
+/* Frees the oldest of those, until at most `bytes` are left. */
+void watch_trim_large(struct watches *x, size_t bytes);
+
 #endif

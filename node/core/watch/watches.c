@@ -29,6 +29,7 @@ struct watches *watches_new(void)
     x->next_remember = INSTANT_NEVER;
     stream_reads_init(&x->reads);
     watch_queue_init(&x->queue);
+    TAILQ_INIT(&x->large);
     return x;
 }
 
@@ -410,20 +411,29 @@ static size_t append_live(struct shard *s, struct watch *w,
     return watch_event_bytes(&e);
 }
 
-/* A crowd leaves memory for new watches. It has no budget for an event that the
- * history lacks, since falling behind that ends a watch. */
+/* Unlike the index, this also finds the watches that have fallen behind. */
+static bool has_crowd(const struct watched *d, const struct change *c)
+{
+    unsigned count = 0;
+
+    for (struct watch *w = LIST_FIRST(&d->all); w && count <= WATCH_FEW;
+         w = LIST_NEXT(w, link))
+        count += watch_range_has(&w->range, c->keyspace, c->key);
+    return count > WATCH_FEW;
+}
+
+/* A crowd leaves memory for new watches. */
 static void offer(struct shard *s, const struct matching *m,
-                  struct watch_event e, size_t bytes_max)
+                  struct watch_event e)
 {
     enum { MATCH_BYTES = 32 }; /* what a match costs besides its copy */
     const bool crowd = m->count > WATCH_FEW, step = e.kind == CHANGE_STEP;
-    const bool limited = crowd && !recent_is_too_large(&e, bytes_max);
     struct watches *x = s->watches;
 
     for (struct watch *w = m->first; w; w = w->match_next) {
         size_t bytes = 0;
-        const bool spent = limited && (x->matched >= WATCH_TURN_BYTES ||
-                                       x->bytes >= WATCH_SHARD_BYTES / 2);
+        const bool spent = crowd && (x->matched >= WATCH_TURN_BYTES ||
+                                     x->bytes >= WATCH_SHARD_BYTES / 2);
         const bool wanted = e.kind != CHANGE_DEED || w->key_events;
 
         if (!step && (wanted || spent))
@@ -506,10 +516,13 @@ void watches_changed(struct shard *s, struct replica *r,
         } else if (!c->key.size) {
             on_keyless(s, d, c, m.place);
         } else if (d->count) {
+            const struct watch_event e = recent_event(c, bytes_max);
+            if (recent_is_too_large(&e, bytes_max) && has_crowd(d, c))
+                watch_keep_large(s, r->group, m.place, &e);
             watch_index_find(&d->index, c->keyspace, c->key, on_match, &m);
         }
         if (m.count)
-            offer(s, &m, recent_event(c, bytes_max), bytes_max);
+            offer(s, &m, recent_event(c, bytes_max));
     }
     recent_reached(&d->recent, machine_version(&r->machine, r->applied));
     if (r->apply.steps[r->apply.step].reowned)
@@ -596,6 +609,7 @@ void watches_free(struct shard *s)
 {
     while (!LIST_EMPTY(&s->watches->all))
         watch_discard(s, LIST_FIRST(&s->watches->all));
+    watch_trim_large(s->watches, 0);
     stream_reads_release(&s->watches->reads);
     flush_views_free(s);
     free(s->watches);

@@ -23,7 +23,9 @@
  *
  * A turn has a budget for matching the changes that concern more than WATCH_FEW
  * watches. Beyond it they fall BEHIND, and leave the index until they have
- * caught up. Parts are filled and sent in turn (watch_queue.h).
+ * caught up. Parts are filled and sent in turn (watch_queue.h). They share one
+ * copy of a change that is too large for the history, until none is BEHIND or
+ * newer ones fill WATCH_SHARD_BYTES.
  *
  * One that asks what was before, from now on, begins when its group lists that
  * (remember.c); until then it waits. When it comes to a change of its range
@@ -117,6 +119,15 @@ struct watch {
     instant told_at, taken_at;
 };
 
+/* A change that is too large for the history, kept whole for a crowd. */
+struct large_event {
+    TAILQ_ENTRY(large_event) link;
+    uint32_t group;
+    struct recent_place place;
+    struct watch_event event; /* its slices point into `bytes` */
+    uint8_t bytes[];
+};
+
 struct watches {
     LIST_HEAD(watch_list, watch) buckets[WATCH_BUCKETS];
     struct watch_list all;    /* also those that have ended */
@@ -125,6 +136,8 @@ struct watches {
     unsigned count;           /* of `all` */
     size_t bytes;             /* of parts and bounds */
     bool lack_room;           /* some of them may */
+    TAILQ_HEAD(, large_event) large; /* the oldest first */
+    size_t large_bytes;
     instant next_progress;
     instant next_remember;    /* see remember.c */
     struct stream_reads reads;

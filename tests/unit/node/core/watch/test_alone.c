@@ -463,17 +463,63 @@ FIXTURE_TEST(watches_that_wait_repeat_their_position)
     assert_true(keys > 0);
 }
 
-/* Would break: the budget ends watches that could have had the value. */
-FIXTURE_TEST(a_crowd_gets_a_value_that_the_history_lacks)
+static uint8_t large[RECENT_BYTES_MIN / 2];
+
+/* Returns how many changes a turn has sent. Those of "aN" must be `large`,
+ * without its first N bytes. */
+static unsigned large_turn(void)
 {
-    static uint8_t bytes[RECENT_BYTES_MIN / 2];
+    struct watch_part part;
+    struct watch_event e;
+
+    crowd_turn();
+    for (unsigned i = 0; i < fx.n; i++) {
+        assert_int_equal(watch_part_decode(fx.v[i].watch.part, &part),
+                         STATUS_OK);
+        while (watch_part_event(&part, &e))
+            assert_int_equal(e.value.size,
+                             sizeof large - (size_t)(e.key.data[1] - '0'));
+    }
+    assert_in_range(sent.bytes, 0, 2 * WATCH_TURN_BYTES);
+    if (fx.n)
+        taken();
+    return sent.keys;
+}
+
+/* Would break: a value is copied for all watches at once, those beyond the
+ * budget are ended, or the shared copy stays. */
+FIXTURE_TEST(a_crowd_shares_the_values_that_the_history_lacks)
+{
+    unsigned keys = 0;
 
     s.o.recent_bytes_max = RECENT_BYTES_MIN;
-    for (unsigned i = 0; i < 20; i++, client++)
-        watch("a", 0);
-    make_live();
-    put("a", slice_of(bytes, sizeof bytes));
-    assert_int_equal(all_turns(), 20);
+    gather(false, 0);
+    put("a0", slice_of(large, sizeof large));
+    assert_in_range(s.watches->bytes, 1, 3 * WATCH_TURN_BYTES);
+    put("a1", slice_of(large, sizeof large - 1)); /* all are behind by now */
+    put("c", slice_of(large, sizeof large));
+    assert_in_range(s.watches->large_bytes, sizeof large, 3 * sizeof large - 1);
+    while (watches_want_turn(&s))
+        keys += large_turn();
+    assert_int_equal(keys, 2 * CROWD);
+    assert_int_equal(ended, STATUS_OK);
+    s.now.ms += 1000;
+    assert_true(instant_reached(s.now, watches_wake_at(&s)));
+    crowd_turn();
+    assert_int_equal(s.watches->large_bytes, 0);
+}
+
+/* Would break: a crowd that does not read keeps every large value in memory. */
+FIXTURE_TEST(shared_values_are_bounded)
+{
+    s.o.recent_bytes_max = RECENT_BYTES_MIN;
+    gather(false, 0);
+    for (size_t n = 0; n < 2 * WATCH_SHARD_BYTES; n += sizeof large)
+        put("a0", slice_of(large, sizeof large));
+    assert_in_range(s.watches->large_bytes, 1, WATCH_SHARD_BYTES);
+    large_turn();
+    large_turn();
+    assert_int_equal(ended, STATUS_COMPACTED);
 }
 
 /* Would break: the cursors of idle watches fall out of the history. */
