@@ -24,7 +24,7 @@ enum {
     AGAIN_MS = 10,    /* retry delay when the read pool is full */
     HANDOVER_MS = 3,  /* a batch waits this long for a lock's next holder */
     TURN_QUEUES = 512, /* keys read per loop iteration */
-    TURN_WAKES = 1024, /* waits woken per loop iteration */
+    TURN_WAKES = 1024, /* waits woken, or timed out, per loop iteration */
     TURN_REPLY_BYTES = 4 << 20, /* key event bytes per loop iteration */
 };
 
@@ -680,9 +680,12 @@ static void sweep(struct shard *s, struct effects *fx)
 {
     struct blocked *b = s->blocked;
     instant earliest = INSTANT_NEVER;
+    unsigned due = 0;
 
     for (struct wait *w = LIST_FIRST(&b->all), *next; w; w = next) {
         next = LIST_NEXT(w, in_all);
+        if (instant_reached(s->now, w->until) && ++due > TURN_WAKES)
+            return; /* the next turn sweeps again */
         if (w->filter && !w->overdue && instant_reached(s->now, w->until)) {
             w->overdue = true;
             w->until = instant_add(s->now, MS(SWEEP_MS));

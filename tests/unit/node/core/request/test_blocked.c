@@ -781,3 +781,27 @@ TEST(many_readers_are_woken_in_several_turns)
     assert_in_range(step_answers_max, 1, READERS / 4);
     end();
 }
+
+/* Would break: all waits with one deadline end in one turn, or some never. */
+TEST(many_readers_time_out_in_several_turns)
+{
+    enum { READERS = 5000, TIMEOUT_MS = 1000 };
+    struct sim_node *leader = begin();
+
+    answered = step_answers_max = 0;
+    t.c.judge.stepped = count_step_answers;
+    for (unsigned i = 1; i <= READERS; i++) {
+        uint8_t room[AWAIT_BYTES];
+        const struct await a = {.kind = AWAIT_CHANGE, .id = i, .key = key,
+                                .type = LAYOUT_TYPE_LIST};
+        struct request q = {.from = {.conn = WAIT_CONN, .id = WAITS},
+                            .operation = await_encode(&a, room),
+                            .deadline = {t.c.now + TIMEOUT_MS}};
+        loop_request(&t.c, &leader->loops[0], &q);
+    }
+    trial_run(&t, TIMEOUT_MS + CALM_MS);
+    assert_int_equal(answered, READERS);
+    assert_int_equal(waits[WAITS].status, STATUS_TIMEOUT);
+    assert_in_range(step_answers_max, 1, READERS / 4);
+    end();
+}
