@@ -1,9 +1,11 @@
 """test_pinned_views.py - reads that wait while memtables are flushed."""
 import contextlib
 import os
+import select
 
 import cgroups
 from capacity.test_large_results import LIMIT_MIB, fits, must, small_node
+from capacity.test_long_replies import N, fill
 from cluster import expect
 from harness import test
 from resp import Resp
@@ -56,3 +58,29 @@ def queued_reads_pin_little_memory_and_keep_their_order():
                    (len(found), length, pushed))
         for r in others:
             expect(isinstance(reply := r.read(), list), reply)
+
+
+@test(full=True, plain="it selects on the sockets")
+def long_replies_wait_while_views_are_scarce():
+    """Would break: each slow reader pins the memtables of its time; or a reply
+    that has waited fails, or never begins."""
+    with small_node(cgroups.mock_limit(LIMIT_MIB), groups=1) as c, \
+            contextlib.ExitStack() as connections:
+        writer, *readers = (connections.enter_context(contextlib.closing(
+            Resp(c.nodes[1].redis_port))) for _ in range(6))
+        whole = b"*%d\r\n" % N + b"".join(
+            b"$1000\r\n%s\r\n" % e for e in fill(writer))
+        page = os.urandom(200_000)
+        for r in readers:
+            r.send("LRANGE", "l", 0, -1)
+            for _ in range(4):
+                replies = writer.pipeline(
+                    [("SET", f"page{i}", page) for i in range(40)])
+                expect(replies == ["OK"] * 40, replies)
+        waiting = {r.socket: r for r in readers}
+        begun = len(select.select(waiting, [], [], 0)[0])
+        expect(0 < begun < len(readers), f"{begun} replies have begun")
+        while waiting:
+            for s in select.select(waiting, [], [], 60)[0] or [None]:
+                expect(s, "a reply does not begin")
+                expect(waiting.pop(s).file.read(len(whole)) == whole, "a reply")
