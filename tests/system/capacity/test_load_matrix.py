@@ -65,8 +65,7 @@ LEFT_OUT = {
 }
 # A known gap: each connection of a herd may run several commands before the
 # bystander's first. Whether that exceeds the bound depends on the processor.
-LONG_WAITS = (r" herd (client.list|command|command.docs|command.info|"
-              r"\w+ /console/api/(top|slots))$")
+LONG_WAITS = r" herd \w+ /console/api/slots$"
 
 
 def source(pattern):

@@ -146,7 +146,7 @@ static struct blob *text_for(struct collector *c,
 
     if (d == DOCUMENT_SERIES || d == DOCUMENT_MINUTES)
         return document_text(series_json(c, q));
-    if (d == DOCUMENT_TOP) /* never cached: it differs between viewers */
+    if (d == DOCUMENT_TOP && !rights_allow_all(q->viewer->who)) /* hides keys */
         return document_text(top_for(&s->now, q->viewer->who));
     if (d == DOCUMENT_DOCTOR &&
         (!q->viewer->who ||
@@ -156,6 +156,7 @@ static struct blob *text_for(struct collector *c,
     if (!c->texts[d])
         c->texts[d] = document_text(
             d == DOCUMENT_STATUS ? status_json(&s->now.survey, true)
+            : d == DOCUMENT_TOP  ? top_for(&s->now, &rights_unrestricted)
             : d == DOCUMENT_SLOW ? slow_json(&s->now.activity)
             : d == DOCUMENT_CLUSTER ? cluster_json(&s->before, &s->now)
                                     : doctor_json(s, d == DOCUMENT_DOCTOR));
