@@ -219,8 +219,7 @@ static void on_tick(uv_timer_t *t)
     }
     /* A new node's first write waits for its first segment to be made. */
     if (disk_syncs(n->disk))
-        e.disk.write_age =
-            MS(wal_oldest_age(n->journal.wal, node_now_us()) / 1000);
+        e.disk.write_age = MS(disk_write_age_ms(n->disk));
     e.disk.sync_us = disk_sync_us(n->disk);
     e.disk.sync_age = MS(disk_sync_age_ms(n->disk));
     e.disk.loop_cpu = node_cpu_since_last();

@@ -189,8 +189,8 @@ void wal_on_removed(struct wal *w, uint64_t segment, enum status status,
 uint64_t wal_durable(const struct wal *w);
 /* A write failed. */
 bool wal_dead(const struct wal *w);
-/* Microseconds since the oldest record that is not durable yet was appended;
- * 0 when all are. Above an election timeout: a grey failure. */
+/* Microseconds that the oldest pending write has been first in line, or 0. A
+ * backlog adds nothing. Above an election timeout: a grey failure. */
 uint64_t wal_oldest_age(const struct wal *w, wal_instant now);
 /* Record bytes that are not durable yet. */
 uint64_t wal_pending_bytes(const struct wal *w);

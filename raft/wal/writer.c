@@ -278,10 +278,9 @@ bool wal_dead(const struct wal *w)
 uint64_t wal_oldest_age(const struct wal *w, wal_instant now)
 {
     const struct wal_batch *b = w->flying ? w->flying : w->head;
+    uint64_t since = b ? MAX_OF(b->first_at.us, w->ended_at.us) : now.us;
 
-    if (!b || b->first_at.us >= now.us)
-        return 0;
-    return now.us - b->first_at.us;
+    return now.us - MIN_OF(since, now.us);
 }
 
 uint64_t wal_pending_bytes(const struct wal *w)

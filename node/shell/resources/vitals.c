@@ -55,7 +55,7 @@ static void add_disk(const struct node *n, struct vitals *v)
     /* On a new node or a full disk, writes wait for a log segment. That must
      * not be reported as a slow sync. */
     if (disk_syncs(n->disk) && !v->disk_low)
-        v->unsynced_ms = wal_oldest_age(wal, node_now_us()) / 1000;
+        v->unsynced_ms = disk_write_age_ms(n->disk);
 }
 
 static void list_links(const struct links *l, struct vitals *v)

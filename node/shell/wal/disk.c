@@ -67,6 +67,7 @@ struct disk {
     instant writing_since;
     struct disk_probe *probe;
     atomic_uint_fast64_t position; /* in bytes of all segments; 0: unknown */
+    atomic_uint_fast64_t filled_ms; /* when a new segment last grew */
     double sync_us; /* how long syncs take, smoothed */
     uint64_t syncs;
     struct group_commit gather;
@@ -264,6 +265,18 @@ uint64_t disk_sync_age_ms(const struct disk *d)
     return MAX_OF(ms, instant_since(node_now(), d->writing_since).ms);
 }
 
+uint64_t disk_write_age_ms(const struct disk *d)
+{
+    const struct wal *w = d->n->journal.wal;
+    const instant filled = {d->filled_ms};
+    uint64_t ms = wal_oldest_age(w, node_now_us()) / 1000;
+
+    if (d->writing || !wal_accepts_entries(w))
+        return ms;
+    /* The log may wait for its next segment, which takes many writes. */
+    return MIN_OF(ms, instant_since(node_now(), filled).ms);
+}
+
 static bool inline_now(const struct disk *d, uint32_t size)
 {
     return d->n->n_loops == 1 && d->sync_us < INLINE_US_MAX &&
@@ -356,6 +369,7 @@ static uint32_t file_pace(void *arg, uint32_t left)
 {
     const struct file_job *j = arg;
 
+    j->n->disk->filled_ms = node_now().ms;
     switch (disk_pace(j->n, j->effect.segment, left)) {
     case DISK_HURRY:
         break;

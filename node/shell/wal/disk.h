@@ -47,6 +47,8 @@ uint64_t disk_syncs(const struct disk *d);
 /* The duration of the last small sync, and the age of the one in flight. */
 uint32_t disk_sync_us(const struct disk *d);
 uint64_t disk_sync_age_ms(const struct disk *d);
+/* Returns for how long the log has had writes pending without any progress. */
+uint64_t disk_write_age_ms(const struct disk *d);
 /* Returns true if writing a file now would probably block for seconds. */
 static inline bool disk_is_stalled(const struct disk *d)
 {

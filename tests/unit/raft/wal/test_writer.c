@@ -193,6 +193,21 @@ static void age_is_of_the_oldest_pending_record(void **state)
     assert_int_equal(wal_pending_bytes(wal), 0);
 }
 
+/* Would break: a saturated disk that completes each write counts as hung. */
+static void a_backlog_that_advances_does_not_age(void **state)
+{
+    (void)state;
+    begin();
+    disk.hold_writes = true;
+    append(100, 1000000);
+    assert_true(writing(1000000));
+    append(100, 1000000);
+    disk_finish(&disk, wal, &options, STATUS_OK, at_us(1400000));
+    assert_int_equal(wal_oldest_age(wal, at_us(1700000)), 300000);
+    append(100, 8000000); /* new records do not hide that it hangs now */
+    assert_int_equal(wal_oldest_age(wal, at_us(9400000)), 8000000);
+}
+
 /* A file is used only once it is there and synced. */
 static void writes_wait_for_their_segment(void **state)
 {
@@ -549,6 +564,7 @@ int main(void)
         TEST(recovered_log_is_sealed),
         TEST(failed_write_is_the_end),
         TEST(age_is_of_the_oldest_pending_record),
+        TEST(a_backlog_that_advances_does_not_age),
         TEST(writes_wait_for_their_segment),
         TEST(reserve_is_made_in_advance),
         TEST(released_segments_are_recycled),

@@ -66,6 +66,27 @@ FIXTURE_TEST(a_segment_has_time_while_the_reserve_is_whole)
     b->n.hurry = false;
 }
 
+/* Would break: a saturated disk counts as hung while it fills the segment that
+ * the log waits for; or one that fills nothing does not. */
+FIXTURE_TEST(filling_a_segment_is_progress)
+{
+    struct bare *b = *state;
+    instant began;
+    uint64_t age_ms;
+
+    bare_reset(b, 1, 1);
+    while (disk_write_age_ms(b->n.disk) < 20)
+        usleep(1000);
+    began = node_now();
+    disk_pump(&b->n);
+    while (access(bare_segment(b, 1), F_OK))
+        usleep(1000);
+    age_ms = disk_write_age_ms(b->n.disk);
+    assert_true(wal_pending_bytes(b->n.journal.wal) > 0);
+    assert_in_range(age_ms, 0, instant_since(node_now(), began).ms);
+    bare_settle(b);
+}
+
 static unsigned failed_lines, recovered_lines;
 
 static void count_line(enum log_level level, const char *line)
