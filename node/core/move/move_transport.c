@@ -1,5 +1,6 @@
 /* move_transport.c - carries messages between the groups of a move, and to the
  * workers that copy for them. See mover.h. */
+#include "node/core/budget.h"
 #include "node/core/jobs/jobs.h"
 #include "node/core/move/move_message.h"
 #include "node/core/shard_state.h"
@@ -65,11 +66,10 @@ void mover_send(struct shard *s, struct move_way to,
     p = peers_find(s, to.node, to.shard);
     if (!p || !p->up[by])
         return;
-    if (by == CHANNEL_BULK && peers_crowded(p)) {
-        /* The connection is congested. Send BUSY instead of a page of keys, and
-         * drop any other message, which will be retried. */
-        if (m->about != MOVE_ABOUT_PAGE || !m->answers)
-            return;
+    /* A flood can keep the connection full, so a move does not wait for room.
+     * It asks for one page at a time, and only a huge one could overflow it. */
+    if (m->about == MOVE_ABOUT_PAGE && peers_crowded(p) &&
+        m->body.size > budget(BUDGET_PEER_OUTPUT) / 2) {
         busy.status = STATUS_BUSY;
         busy.body = slice_of(NULL, 0);
         m = &busy;

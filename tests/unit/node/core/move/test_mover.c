@@ -239,6 +239,102 @@ TEST(a_page_waits_until_the_log_has_room)
     end();
 }
 
+enum { BULKY_BYTES = 3000, BULKY_KEYS = 40 };
+
+/* Returns a SET of a key in `group`. It is valid until the next call. */
+static struct operation bulky_set(uint32_t group, unsigned number)
+{
+    static const uint8_t value[BULKY_BYTES];
+    static char key[32];
+    unsigned salt = 0;
+
+    do
+        snprintf(key, sizeof key, "bulky-%u-%u", number, salt++);
+    while (t.c.nodes[0].map->owner[slot_of(slice_str(key))] != group);
+    return (struct operation){.op = OP_SET, .key = slice_str(key),
+                              .value = slice_of(value, sizeof value)};
+}
+
+static void start_bulky(size_t copy_bytes)
+{
+    struct cluster_options o = trial_three();
+
+    o.groups = 2;
+    o.entry_bytes = 4096;
+    o.copy_bytes = copy_bytes;
+    trial_start(&t, &o);
+    asking_begin(&t);
+    for (unsigned i = 0; i < BULKY_KEYS; i++)
+        assert_int_equal(
+            ask_op(trial_elect(&t, 1), "", bulky_set(1, i), NULL)->status,
+            STATUS_OK);
+    trial_run(&t, 5000); /* the leaders spread */
+}
+
+static struct {
+    struct sim_node *node;
+    struct operation set;
+    unsigned taken;
+    bool sending;
+} flood;
+
+/* Fills the log after every event, as clients can before the loop's turn. */
+static void refill(void *arg UNUSED, struct sim_loop *l)
+{
+    if (l->node != flood.node || flood.sending)
+        return;
+    flood.sending = true;
+    for (;; flood.taken++) {
+        /* On average, a page gets in whenever the log has turned over. */
+        assert_in_range(flood.taken, 0, BULKY_KEYS * BATCHES_IN_FLIGHT_MAX);
+        asking_send(flood.node, "", &flood.set, NULL);
+        if (asking.answered)
+            break; /* at once, so it was refused */
+    }
+    assert_int_equal(asking.reply.status, STATUS_BUSY);
+    flood.sending = false;
+}
+
+/* Would break: a flood takes all room in the target's log as soon as it frees
+ * up, so that a move never gets a page in. */
+TEST(a_move_advances_under_a_flood_of_writes)
+{
+    start_bulky(4096);
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        t.c.nodes[i].disk.lag_ms = 20;
+    flood.set = bulky_set(2, 0);
+    flood.node = trial_elect(&t, 2);
+    moves_all(1, 2);
+    t.c.judge.stepped = refill;
+    moves_wait(1);
+    assert_true(flood.taken > 10 * BULKY_KEYS);
+    assert_int_equal(keys_in(2), BULKY_KEYS + 1);
+    line_end();
+}
+
+static bool is_over_despite_full_links(struct trial *x, void *move)
+{
+    for (unsigned i = 0; i < x->c.o.nodes; i++) {
+        struct shard *s = x->c.nodes[i].loops[0].shard;
+        for (unsigned k = 0; k < s->n_peers; k++)
+            s->peers[k].full = true;
+    }
+    return moves_is_over(x, move);
+}
+
+/* Would break: a move gets no page while a flood keeps the link full. */
+TEST(a_move_advances_over_a_full_link)
+{
+    uint64_t move = 1;
+
+    start_bulky(2 * MOVE_CONTROL_BYTES);
+    assert_ptr_not_equal(trial_elect(&t, 1), trial_elect(&t, 2));
+    moves_all(1, 2);
+    trial_wait(&t, 25000, is_over_despite_full_links, &move, "the move");
+    assert_int_equal(keys_in(2), BULKY_KEYS);
+    line_end();
+}
+
 /* Returns a read of `key` that has already passed its ReadIndex round. */
 static struct read *confirmed(struct shard *s, struct replica *r,
                               struct slice key)
