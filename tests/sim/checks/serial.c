@@ -192,18 +192,24 @@ static void sort(struct serial *s)
 
 /* ---- results that name no places ---- */
 
-/* Returns true if the state has all of `other` that precedes its `key`. */
-static bool is_closed(struct serial *s, const struct search *x, unsigned key,
-                      unsigned other)
+/* Narrows the places of `key` to those that agree with the state's `other`:
+ * all that precedes its write, and nothing that follows its next one. */
+static void narrow(struct serial *s, const struct search *x, unsigned key,
+                   unsigned other, unsigned *first, unsigned *end)
 {
-    return vertex(s, 2 * *writer(s, key, x->places[key]))->before[other] <=
-           x->places[other];
+    const unsigned last = *writer(s, other, x->places[other]);
+    const unsigned next = *writer(s, other, x->places[other] + 1);
+
+    *first = MAX_OF(*first, vertex(s, 2 * last)->before[key]);
+    if (next)
+        *end = MIN_OF(*end, vertex(s, 2 * next)->after[key]);
 }
 
 /* Tries all places of `key` and the higher keys that close no cycle. */
 static void try_places(struct serial *s, struct search *x, unsigned key)
 {
     const struct vertex *v = vertex(s, 2 * x->op);
+    unsigned first, end;
 
     while (key < SERIAL_KEYS_MAX && !(x->keys >> key & 1))
         key++;
@@ -216,17 +222,17 @@ static void try_places(struct serial *s, struct search *x, unsigned key)
         x->states++;
         return;
     }
-    for (unsigned place = MIN_OF(v->before[key], v->after[key] - 1);
-         place < v->after[key] && (!place || *writer(s, key, place)) &&
+    end = v->after[key];
+    first = MIN_OF(v->before[key], end - 1);
+    for (unsigned k = 0; k < key; k++)
+        if (x->keys >> k & 1)
+            narrow(s, x, key, k, &first, &end);
+    for (unsigned place = first;
+         place < end && (!place || *writer(s, key, place)) &&
          ++x->steps < SEARCH_STEPS_MAX;
          place++) {
-        bool fits;
         x->places[key] = place;
-        fits = x->fits(x->op, key, x->places);
-        for (unsigned k = 0; fits && k < key; k++)
-            fits = !(x->keys >> k & 1) ||
-                   (is_closed(s, x, key, k) && is_closed(s, x, k, key));
-        if (fits)
+        if (x->fits(x->op, key, x->places))
             try_places(s, x, key + 1);
     }
 }
