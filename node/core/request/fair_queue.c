@@ -12,9 +12,11 @@ enum {
     LARGE_BYTES = 64 << 10, /* all larger requests are of one kind */
     LEAST_US = 10,          /* most runs are too short to be measured */
     MOST_MS = 100,          /* longer runs take place beside the batches */
+    COMMIT_US = 10000,
     SAMPLES_MAX = 512,
     SAMPLED_US = 2 * FAIR_QUEUE_BATCH_US,
     LONG_WAIT_MS = 50,
+    KEPT_MS = 2000,
 };
 
 /* The requests of one sender. It waits with the kind of the first. */
@@ -24,6 +26,8 @@ struct fair_flow {
     STAILQ_ENTRY(fair_flow) again;
     struct fair_items items;
     struct fair_item *next; /* while it is in `again` */
+    struct fair_kind *kind;
+    instant kept; /* until then it stays in line, even without items; or 0 */
     uint64_t conn, joined;
     uint64_t pass; /* the last one that reached it */
     uint32_t sender;
@@ -108,7 +112,8 @@ static struct fair_kind *kind_of(struct fair_queue *q, uint64_t id)
     for (unsigned i = 0; i < q->n_kinds; i++) {
         if (q->kinds[i].id == id)
             return &q->kinds[i];
-        k = q->kinds[i].items ? k : &q->kinds[i];
+        if (!q->kinds[i].items && TAILQ_EMPTY(&q->kinds[i].round))
+            k = &q->kinds[i];
     }
     if (q->n_kinds < KINDS)
         k = &q->kinds[q->n_kinds++];
@@ -126,19 +131,27 @@ static size_t bucket_of(uint64_t conn, uint32_t sender)
            BUCKETS;
 }
 
-struct fair_item *fair_queue_find(const struct fair_queue *q, uint64_t conn,
-                                  uint32_t sender)
+static struct fair_flow *flow_of(const struct fair_queue *q, uint64_t conn,
+                                 uint32_t sender)
 {
     struct fair_flow *f = LIST_FIRST(&q->buckets[bucket_of(conn, sender)]);
 
     while (f && (f->conn != conn || f->sender != sender))
         f = LIST_NEXT(f, bucket);
+    return f;
+}
+
+struct fair_item *fair_queue_find(const struct fair_queue *q, uint64_t conn,
+                                  uint32_t sender)
+{
+    const struct fair_flow *f = flow_of(q, conn, sender);
+
     return f ? TAILQ_FIRST(&f->items) : NULL;
 }
 
 static void join(struct fair_queue *q, struct fair_flow *f, bool is_new)
 {
-    struct fair_kind *k = TAILQ_FIRST(&f->items)->kind;
+    struct fair_kind *k = f->kind = TAILQ_FIRST(&f->items)->kind;
 
     f->joined = ++q->joins;
     f->is_new = is_new;
@@ -150,8 +163,11 @@ static void join(struct fair_queue *q, struct fair_flow *f, bool is_new)
         k->in_round = f;
 }
 
-static void leave(struct fair_kind *k, struct fair_flow *f)
+/* Moves `f` to the end of the line, or frees it if it is empty. */
+static void leave(struct fair_queue *q, struct fair_flow *f)
 {
+    struct fair_kind *k = f->kind;
+
     if (k->in_round == f)
         k->in_round = TAILQ_NEXT(f, round);
     if (k->in_newest == f)
@@ -159,15 +175,21 @@ static void leave(struct fair_kind *k, struct fair_flow *f)
     TAILQ_REMOVE(&k->round, f, round);
     if (f->is_new)
         TAILQ_REMOVE(&k->newest, f, newest);
+    if (!TAILQ_EMPTY(&f->items)) {
+        join(q, f, false);
+        return;
+    }
+    LIST_REMOVE(f, bucket);
+    free(f);
 }
 
 void fair_queue_add(struct fair_queue *q, struct fair_item *x, uint64_t conn,
                     uint32_t sender, const struct operation *o)
 {
-    const struct fair_item *first = fair_queue_find(q, conn, sender);
-    struct fair_flow *f = first ? first->flow : xmalloc(sizeof *f);
+    struct fair_flow *f = flow_of(q, conn, sender);
 
-    if (!first) {
+    if (!f) {
+        f = xmalloc(sizeof *f);
         *f = (struct fair_flow){.conn = conn, .sender = sender};
         TAILQ_INIT(&f->items);
         LIST_INSERT_HEAD(&q->buckets[bucket_of(conn, sender)], f, bucket);
@@ -175,7 +197,7 @@ void fair_queue_add(struct fair_queue *q, struct fair_item *x, uint64_t conn,
     *x = (struct fair_item){.flow = f, .kind = kind_of(q, kind_id(o))};
     x->kind->items++;
     TAILQ_INSERT_TAIL(&f->items, x, link);
-    if (!first)
+    if (!f->kind)
         join(q, f, true);
 }
 
@@ -186,17 +208,26 @@ void fair_queue_remove(struct fair_queue *q, struct fair_item *x)
 
     x->kind->items--;
     TAILQ_REMOVE(&f->items, x, link);
-    if (!is_first)
-        return;
-    leave(x->kind, f);
-    if (!TAILQ_EMPTY(&f->items)) {
-        join(q, f, false);
-        return;
-    }
-    if (q->promoted == f)
+    if (q->promoted == f && TAILQ_EMPTY(&f->items))
         q->promoted = NULL;
-    LIST_REMOVE(f, bucket);
-    free(f);
+    if (is_first && !f->kept.ms)
+        leave(q, f);
+}
+
+void fair_queue_keep_place(struct fair_item *x, instant now)
+{
+    x->flow->kept = instant_add(now, MS(KEPT_MS));
+}
+
+void fair_queue_expire(struct fair_queue *q, instant now)
+{
+    for (unsigned i = 0; i < q->n_kinds; i++)
+        for (struct fair_flow *f = TAILQ_FIRST(&q->kinds[i].round), *next; f;
+             f = next) {
+            next = TAILQ_NEXT(f, round);
+            if (TAILQ_EMPTY(&f->items) && instant_reached(now, f->kept))
+                leave(q, f);
+        }
 }
 
 /* ---- passes ---- */
@@ -225,12 +256,17 @@ void fair_queue_begin(struct fair_queue *q, duration waited)
         q->kinds[i].in_newest = TAILQ_FIRST(&q->kinds[i].newest);
 }
 
+static bool is_passed(const struct fair_queue *q, const struct fair_flow *f)
+{
+    return f && (f->pass == q->pass || TAILQ_EMPTY(&f->items));
+}
+
 /* Returns the kind's next flow, or NULL. */
 static struct fair_flow *peek(const struct fair_queue *q, struct fair_kind *k)
 {
-    while (k->in_round && k->in_round->pass == q->pass)
+    while (is_passed(q, k->in_round))
         k->in_round = TAILQ_NEXT(k->in_round, round);
-    while (k->in_newest && k->in_newest->pass == q->pass)
+    while (is_passed(q, k->in_newest))
         k->in_newest = TAILQ_NEXT(k->in_newest, newest);
     if (k->in_newest && k->newest_next)
         return k->in_newest;
@@ -286,7 +322,7 @@ void fair_queue_promote(struct fair_queue *q, const struct fair_item *x)
         q->promoted = x->flow;
 }
 
-void fair_queue_charge(struct fair_item *x, uint64_t ms)
+void fair_queue_charge(struct fair_item *x, uint64_t ms, unsigned done)
 {
     struct fair_kind *k = x->kind;
     const uint64_t us = MIN_OF(ms, (uint64_t)MOST_MS) * 1000 + LEAST_US;
@@ -296,8 +332,9 @@ void fair_queue_charge(struct fair_item *x, uint64_t ms)
         k->sample_us = k->sample_us / k->samples * (k->samples / 2);
         k->samples /= 2;
     }
-    k->spent_us += us;
+    k->spent_us += MAX_OF(us, (uint64_t)COMMIT_US / (done ? done : 1));
     k->sample_us += us;
     k->samples += !x->has_run;
     x->has_run = true;
+    x->flow->kept = (instant){0};
 }

@@ -41,6 +41,10 @@ void fair_queue_add(struct fair_queue *q, struct fair_item *x, uint64_t conn,
                     uint32_t sender, const struct operation *o);
 /* During a pass, only the latest result of fair_queue_next() may be removed. */
 void fair_queue_remove(struct fair_queue *q, struct fair_item *x);
+/* Call before removing `x` at its deadline. Its sender keeps its place in line
+ * for a retry, until fair_queue_expire() finds it absent for too long. */
+void fair_queue_keep_place(struct fair_item *x, instant now);
+void fair_queue_expire(struct fair_queue *q, instant now);
 /* Returns the sender's oldest request, or NULL. */
 struct fair_item *fair_queue_find(const struct fair_queue *q, uint64_t conn,
                                   uint32_t sender);
@@ -58,7 +62,8 @@ bool fair_queue_take(struct fair_queue *q, struct fair_item *x);
 /* Call if `x` had its turn, but may be able to run only first in a batch. The
  * oldest such request begins the next pass, unless one has begun this pass. */
 void fair_queue_promote(struct fair_queue *q, const struct fair_item *x);
-/* Call after each run of `x`, even one that is discarded. */
-void fair_queue_charge(struct fair_item *x, uint64_t ms);
+/* Call after each run of `x`, even one that is discarded. It pays at least its
+ * share of a commit, among the `done` requests that its batch had room for. */
+void fair_queue_charge(struct fair_item *x, uint64_t ms, unsigned done);
 
 #endif

@@ -298,7 +298,8 @@ void coordinator_on_evaluated(struct shard *s, const struct event *e)
 
     for (unsigned i = 0; i < round->n; i++)
         if (i < run->done || run->tasks[i].spent_ms)
-            fair_queue_charge(&round->members[i]->turn, run->tasks[i].spent_ms);
+            fair_queue_charge(&round->members[i]->turn, run->tasks[i].spent_ms,
+                              run->done);
     round->ran = true;
     coordinator_wake(s, 0);
 }
@@ -472,6 +473,7 @@ static void sweep(struct shard *s, struct coordinator *c, enum status all,
     const bool busy = progress_fills_logs(s, c->lanes);
     struct slot_set refused = {0};
 
+    fair_queue_expire(c->lanes->turns, s->now);
     for (struct txn *x = TAILQ_FIRST(&c->lanes->queue), *behind; x;
          x = behind) {
         uint16_t sender = txn_sender(x) * UINT64_C(0x9e3779b97f4a7c15) >> 50;
@@ -493,6 +495,7 @@ static void sweep(struct shard *s, struct coordinator *c, enum status all,
             slot_set_add(&refused, sender);
         } else if (!why && instant_reached(s->now, end)) {
             why = x->postponed.ms ? STATUS_UNAVAILABLE : STATUS_TIMEOUT;
+            fair_queue_keep_place(&x->turn, s->now);
             slot_set_add(&refused, sender);
         }
         x->must_refuse = why != STATUS_OK;

@@ -67,19 +67,26 @@ static struct txn *next_ready(struct shard *s, struct txn_lanes *l)
     return NULL;
 }
 
+/* Kinds take turns in the slow lane, one round each. Their charges are no
+ * guide: most of a large round's time goes to fetching and staging. */
+static uintptr_t slow_turn(const struct txn_lanes *l, const struct txn *x)
+{
+    return (uintptr_t)x->turn.kind - l->slow_kind - 1;
+}
+
 /* A slow round could take the slots of quick transactions. So it waits for
  * those that are running or have met one before, if they came earlier or their
  * turn does. Those of its own kind are probably slow too: they would all be
  * tried first, and time out meanwhile. */
 static struct txn *next_slow(struct shard *s, struct txn_lanes *l)
 {
-    struct txn *first, *x;
+    struct txn *first = NULL, *x;
     bool has_turn = false;
 
-    do
-        first = next_ready(s, l);
-    while (first &&
-           (first->in_round || lanes_choose(s, first) != TXN_LANE_SLOW));
+    while ((x = next_ready(s, l)))
+        if (!x->in_round && lanes_choose(s, x) == TXN_LANE_SLOW &&
+            (!first || slow_turn(l, x) < slow_turn(l, first)))
+            first = x;
     if (!(l->has_slow = first))
         return NULL;
     for (fair_queue_rewind(l->turns); (x = next_ready(s, l));) {
@@ -89,6 +96,7 @@ static struct txn *next_slow(struct shard *s, struct txn_lanes *l)
             (x->queued.ms < first->queued.ms || (x->blocker && !has_turn)))
             return NULL;
     }
+    l->slow_kind = (uintptr_t)first->turn.kind;
     return first;
 }
 

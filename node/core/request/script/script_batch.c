@@ -447,7 +447,8 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
     wake(s, 0);
     for (unsigned i = 0; i < batch->n; i++)
         if (i < h->done || h->tasks[i].spent_ms)
-            fair_queue_charge(&batch->members[i]->turn, h->tasks[i].spent_ms);
+            fair_queue_charge(&batch->members[i]->turn, h->tasks[i].spent_ms,
+                              h->done);
     if (h->slow)
         end_slow_run(s, batch, fx);
     count_large_replies(s, h);

@@ -204,6 +204,8 @@ void script_request_fail_later(struct shard *s, const struct script_request *x)
 void script_request_reject(struct shard *s, struct script_request *x,
                            enum status why, struct effects *fx)
 {
+    if (why == STATUS_TIMEOUT)
+        fair_queue_keep_place(&x->turn, s->now);
     if ((status_retry(why) != RETRY_NO || why == STATUS_CROSS_GROUP) &&
         !refusal_is_final(s->map, why))
         script_request_fail_later(s, x);
@@ -418,11 +420,11 @@ static bool is_in_burst(const struct shard *s, const struct script_request *x)
 }
 
 /* Returns true if `x` outlives its deadline. Refusing it would leave its
- * outcome unknown, or discard the work of the others in its batch. */
+ * outcome unknown, or discard work that a client still waits for. */
 static bool may_be_late(const struct shard *s, const struct script_request *x)
 {
-    return (is_proposed(x) ||
-            (x->batch && x->batch->state != DRAINING && !x->slow)) &&
+    return (is_proposed(x) || (x->batch && x->batch->state != DRAINING &&
+                               !(x->slow && x->held->q.expires))) &&
            progress_in_group(s, x->queue->group);
 }
 
@@ -432,6 +434,7 @@ static void sweep(struct shard *s, struct group_queue *g, bool leads,
 {
     struct script_request *x, *next;
 
+    fair_queue_expire(g->turns, s->now);
     for (x = TAILQ_FIRST(&g->all); x; x = next) {
         instant deadline = x->held->q.deadline;
         instant soon = instant_add(s->now, MS(SWEEP_MS));

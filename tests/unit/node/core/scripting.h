@@ -14,6 +14,7 @@ enum { ASKED_MAX = 4096, FIRST_PLACE = 64 };
 static struct trial t;
 static struct sim_node *leader, *follower;
 static unsigned n_asked, n_told;
+static bool gives_up; /* the clients chose their timeouts */
 static struct told {
     bool answered;
     enum status status;
@@ -55,6 +56,7 @@ static inline int scripting_start(void **state UNUSED)
     leader = trial_elect(&t, 1);
     follower = trial_other(&t, leader);
     n_asked = n_told = 0;
+    gives_up = false;
     memset(told, 0, sizeof told);
     return 0;
 }
@@ -76,7 +78,7 @@ static inline struct told *ask(struct sim_node *n, unsigned conn,
     struct request q = {
         .from = {.conn = UINT64_C(1) << 32 | (FIRST_PLACE + conn),
                  .id = n_asked},
-        .operation = o,
+        .operation = o, .expires = gives_up,
         .deadline = instant_add(cluster_clock(&t.c, n), MS(3000))};
 
     assert_true(n_asked < ASKED_MAX);

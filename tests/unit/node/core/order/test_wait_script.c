@@ -31,6 +31,7 @@ SCRIPTING_TEST(a_pipeline_keeps_its_order)
  * was refused, so the script's retry runs out of order. */
 SCRIPTING_TEST(behind_a_refused_script_nothing_is_executed)
 {
+    gives_up = true;
     script(follower, 0, "ssssssssssssssssssssrw");
     trial_run(&t, 1000);
     plain(follower, 0, OP_INCR);

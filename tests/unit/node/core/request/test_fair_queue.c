@@ -64,9 +64,9 @@ static void choose(duration waited)
     }
 }
 
-static void finish(struct request_of_test *x)
+static void finish(struct request_of_test *x, unsigned done)
 {
-    fair_queue_charge(&x->turn, x->ms);
+    fair_queue_charge(&x->turn, x->ms, done);
     fair_queue_remove(queue, &x->turn);
     x->ended = true;
 }
@@ -76,7 +76,7 @@ static void run(duration waited, unsigned most)
 {
     choose(waited);
     for (unsigned i = 0; i < MIN_OF(n_batch, most); i++)
-        finish(batch[i]);
+        finish(batch[i], MIN_OF(n_batch, most));
 }
 
 QUEUE_TEST(kinds_get_equal_time_in_batches_of_bounded_cost)
@@ -94,6 +94,26 @@ QUEUE_TEST(kinds_get_equal_time_in_batches_of_bounded_cost)
         assert_in_range(ms[0] + ms[1] - before, 19, 25);
     }
     assert_in_range(ms[0], ms[1] - 10, ms[1] + 10);
+}
+
+/* Would break: large writes run quickly, but each takes a whole commit. */
+QUEUE_TEST(a_kind_that_fills_batches_pays_for_their_commits)
+{
+    const struct request_of_test *second;
+
+    add(0, 'a', 30);
+    second = add(0, 'a', 30);
+    for (unsigned i = 1; i < 100; i++)
+        add(i, 'b', 0);
+    for (unsigned i = 0; i < 7; i++) {
+        struct request_of_test *x;
+
+        fair_queue_begin(queue, MS(0));
+        x = next();
+        fair_queue_take(queue, &x->turn);
+        finish(x, 1);
+    }
+    assert_true(second->ended);
 }
 
 QUEUE_TEST(cheap_pipelines_of_mixed_kinds_fill_their_batches)
@@ -124,11 +144,38 @@ QUEUE_TEST(a_promoted_request_leads_every_other_batch_at_most)
 
     add(1, 'b', 0);
     for (unsigned i = 0; i < 4; i++) {
-        fair_queue_charge(&x->turn, 100);
+        fair_queue_charge(&x->turn, 100, 1);
         choose(MS(0));
         assert_int_equal(batch[0] == x, i % 2);
         fair_queue_promote(queue, &x->turn);
     }
+}
+
+static void time_out(struct request_of_test *x, instant now)
+{
+    fair_queue_keep_place(&x->turn, now);
+    fair_queue_remove(queue, &x->turn);
+    x->ended = true;
+}
+
+QUEUE_TEST(a_place_is_kept_for_a_while_and_for_one_run)
+{
+    const struct request_of_test *late, *retry, *second;
+
+    for (unsigned i = 0; i < 3; i++)
+        add(i, 'a', 0);
+    time_out(&all[0], (instant){1000});
+    time_out(&all[1], (instant){9000});
+    fair_queue_expire(queue, (instant){9500});
+    choose(MS(0));
+    assert_int_equal(n_batch, 1);
+    late = add(0, 'a', 0);
+    retry = add(1, 'a', 0);
+    second = add(1, 'a', 0);
+    run(MS(0), 1);
+    assert_true(retry->ended);
+    choose(MS(0));
+    assert_true(batch[0] == &all[2] && batch[1] == late && batch[2] == second);
 }
 
 static void assert_follows_its_sender(const struct request_of_test *x)
@@ -142,7 +189,7 @@ static void assert_follows_its_sender(const struct request_of_test *x)
 }
 
 /* Requests of more kinds than the queue tells apart are skipped, removed during
- * a pass, promoted and left unfinished. */
+ * a pass, timed out, promoted and left unfinished. */
 QUEUE_TEST(senders_keep_their_order_and_every_request_ends)
 {
     struct request_of_test *x;
@@ -153,20 +200,23 @@ QUEUE_TEST(senders_keep_their_order_and_every_request_ends)
         for (unsigned i = rng_next(&rng) % 20; i && pass < 200; i--)
             add(rng_next(&rng) % SENDERS, (char)('A' + rng_next(&rng) % 40),
                 rng_next(&rng) % 4);
+        fair_queue_expire(queue, (instant){1 + pass * 500});
         fair_queue_begin(queue, MS(rng_next(&rng) % 100));
         for (n_batch = 0; n_batch < BATCH_MAX && (x = next());) {
             const unsigned fate = rng_next(&rng) % 8;
             assert_false(x->ended);
             assert_follows_its_sender(x);
             if (fate == 0)
-                finish(x);
+                finish(x, 1);
+            else if (fate == 2)
+                time_out(x, (instant){1 + pass * 500});
             else if (fate == 1)
                 fair_queue_promote(queue, &x->turn);
             else if (fair_queue_take(queue, &(batch[n_batch++] = x)->turn))
                 break;
         }
         for (unsigned i = 0; i < n_batch && rng_next(&rng) % 8; i++)
-            finish(batch[i]);
+            finish(batch[i], n_batch);
     }
     for (unsigned i = 0; i < SENDERS; i++)
         assert_null(fair_queue_find(queue, 1, i));

@@ -26,10 +26,9 @@ static const char *beside(const char *key)
     return other;
 }
 
-/* Sends a script that computes for a long time, and then increments Y. */
-static struct told *slow_increment(unsigned conn)
+static struct told *script_on_y(unsigned conn, const char *source)
 {
-    const struct slice words[] = {slice_str("sssi"), slice_str("1"),
+    const struct slice words[] = {slice_str(source), slice_str("1"),
                                   slice_str(Y)};
     struct operation o;
 
@@ -37,6 +36,12 @@ static struct told *slow_increment(unsigned conn)
     assert_null(eval_encode(words, ARRAY_LEN(words), false, &room, &o));
     o.flags |= OPERATION_ANY_GROUP;
     return ask(leader_of(X), conn, o, 0);
+}
+
+/* Sends a script that computes for a long time, and then increments Y. */
+static struct told *slow_increment(unsigned conn)
+{
+    return script_on_y(conn, "sssi");
 }
 
 static bool slow_runs(struct trial *trial UNUSED, void *arg UNUSED)
@@ -125,6 +130,47 @@ CROSSING_TEST(later_slow_rounds_do_not_pass_a_waiting_transaction)
                 multi("incr %s; set {%s}1 %050000d", Y, Y, 0), 0);
     assert_string_equal(text_of(quick), "[2 1]");
     assert_string_equal(text_of(later), "[3 +OK]");
+}
+
+/* Would break: large writes are charged little for their long rounds, so
+ * dozens of them pass each slow script. */
+CROSSING_TEST(kinds_take_turns_in_the_slow_lane)
+{
+    struct told *large[3] = {}, *slow = NULL;
+
+    for (unsigned i = 0; i < 4; i++)
+        slow = slow_increment(10 + i);
+    trial_run(&sim, 400); /* all have had their quick runs */
+    for (unsigned sent = 0; !slow->answered; trial_run(&sim, 1))
+        for (unsigned i = 0; i < ARRAY_LEN(large); i++) {
+            if (large[i] && !large[i]->answered)
+                continue;
+            assert_in_range(++sent, 1, 10);
+            large[i] = ask(leader_of(X), 2 + i,
+                           multi("set %s %050000d; incr %s", X, 0, Z), 0);
+        }
+    assert_int_equal(slow->r.status, STATUS_OK);
+}
+
+/* Would break: clients that were served return before the others have timed
+ * out, and so are ahead of their retries every time. */
+CROSSING_TEST(a_retry_keeps_its_place_in_line)
+{
+    enum { CLIENTS = 120 };
+    struct told *last[CLIENTS] = {};
+    bool served[CLIENTS] = {};
+
+    for (unsigned n = 0; n < CLIENTS; trial_run(&sim, 5))
+        for (unsigned i = 0; i < CLIENTS; i++) {
+            if (last[i] && !last[i]->answered)
+                continue;
+            if (last[i] && last[i]->r.status == STATUS_OK && !served[i]) {
+                served[i] = true;
+                n++;
+            }
+            assert_in_range(n_asked, 0, 8 * CLIENTS);
+            last[i] = script_on_y(i, "ddddi");
+        }
 }
 
 static bool has_slow_record(const char *key)

@@ -296,10 +296,41 @@ SCRIPTING_TEST(a_leader_that_is_cut_off_answers_no_script)
     trial_isolate(&t, leader, false);
 }
 
+/* Would break: its work is discarded, and the frontend's retry repeats it. */
+SCRIPTING_TEST(a_running_slow_script_outlives_its_attempt)
+{
+    assert_int_equal(number_of(script(leader, 0, "ssssssssssssssssssssrw")), 1);
+    assert_int_equal(number_of(script(follower, 0, "ssssssssssssssssssssrw")),
+                     2);
+}
+
+/* Would break: clients that were served return before the others have timed
+ * out, and so are ahead of their retries every time. */
+SCRIPTING_TEST(a_retry_keeps_its_place_in_line)
+{
+    enum { CLIENTS = 250 };
+    struct told *last[CLIENTS] = {};
+    bool served[CLIENTS] = {};
+
+    for (unsigned n = 0; n < CLIENTS; trial_run(&t, 5))
+        for (unsigned i = 0; i < CLIENTS; i++) {
+            if (last[i] && !last[i]->answered)
+                continue;
+            if (last[i] && last[i]->status == STATUS_OK && !served[i]) {
+                served[i] = true;
+                n++;
+            }
+            assert_in_range(n_asked, 0, 16 * CLIENTS);
+            last[i] = script(leader, i, "ddr");
+        }
+    wait_for_all();
+}
+
 /* Would break: a script still executes after its client got an error that
  * promises it had no effect. */
 SCRIPTING_TEST(a_timeout_also_refuses_later_scripts)
 {
+    gives_up = true;
     script(leader, 0, "ssssssssssssssssssssrw");
     trial_run(&t, 1000);
     script(leader, 0, "rw");
