@@ -75,25 +75,30 @@ static uintptr_t slow_turn(const struct txn_lanes *l, const struct txn *x)
 }
 
 /* A slow round could take the slots of quick transactions. So it waits for
- * those that are running or have met one before, if they came earlier or their
- * turn does. Those of its own kind are probably slow too: they would all be
- * tried first, and time out meanwhile. */
+ * those that have met one before, if they came earlier or their turn does, and
+ * for running ones that came before all slow ones. Those of its own kind are
+ * probably slow too: they would all be tried first, and time out meanwhile. */
 static struct txn *next_slow(struct shard *s, struct txn_lanes *l)
 {
     struct txn *first = NULL, *x;
+    instant oldest = INSTANT_NEVER;
     bool has_turn = false;
 
-    while ((x = next_ready(s, l)))
-        if (!x->in_round && lanes_choose(s, x) == TXN_LANE_SLOW &&
-            (!first || slow_turn(l, x) < slow_turn(l, first)))
+    while ((x = next_ready(s, l))) {
+        if (x->in_round || lanes_choose(s, x) != TXN_LANE_SLOW)
+            continue;
+        oldest = instant_min(oldest, x->queued);
+        if (!first || slow_turn(l, x) < slow_turn(l, first))
             first = x;
+    }
     if (!(l->has_slow = first))
         return NULL;
     for (fair_queue_rewind(l->turns); (x = next_ready(s, l));) {
         has_turn |= x == first;
         if ((x->in_round || x->blocker) && x->turn.kind != first->turn.kind &&
             lanes_choose(s, x) == TXN_LANE_QUICK &&
-            (x->queued.ms < first->queued.ms || (x->blocker && !has_turn)))
+            (x->blocker ? x->queued.ms < first->queued.ms || !has_turn
+                        : x->queued.ms < oldest.ms))
             return NULL;
     }
     l->slow_kind = (uintptr_t)first->turn.kind;
