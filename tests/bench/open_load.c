@@ -18,7 +18,8 @@
  * Requests are due at fixed times, whether or not earlier ones were answered,
  * and their latency counts from then. At high rates, several are due together.
  * With a RATE of 0, each connection instead keeps DEPTH requests in flight.
- * Two more connections, the bystanders, send one GET or SET at a time.
+ * Two more connections, the bystanders, send one GET or SET at a time. They
+ * have their own process, so that they do not wait for this one's work.
  *
  * A phase prints a line with the fields of overload.py's Phase. If its replies
  * are still missing at the time limit, it is the last. SIGUSR1 ends a phase
@@ -26,10 +27,12 @@
 #include <fcntl.h>
 #include <getopt.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <time.h>
 
@@ -47,7 +50,9 @@ enum {
     BUCKETS = FINE_BUCKETS + 1000000, /* the others are of 100 us */
     BYSTANDERS = 2,
     WORDS_MAX = 16,
-    LIBRARY_DEPTH = 1024, /* further requests wait here, as for a full socket */
+    /* Further requests wait here, as for a full socket. With many more, the
+     * library's own work on them would take the nodes' CPU time. */
+    LIBRARY_DEPTH = 256,
     WINDOWS_PER_SECOND = 10,
     WINDOWS = 1000,
     PATIENCE = 40, /* the time limit: 10 s and this many times SECONDS */
@@ -65,12 +70,13 @@ struct connection {
     const char *ring;
     long size, ring_size, first; /* bytes: of a request; of all; the offset */
     long replies;                /* to a request */
-    long due, answered;          /* requests of this phase */
+    _Atomic long due, answered;  /* requests of this phase */
     long sent;                   /* bytes, likewise */
     long missing; /* replies and array elements of the oldest request */
     bool failed;  /* one of its replies was an error */
     bool full;    /* it waits for EPOLLOUT */
-    double asked, longest; /* of a bystander */
+    double asked; /* of a bystander */
+    _Atomic double longest;
     size_t in_size;
     char in[INPUT_MAX];
 };
@@ -81,10 +87,14 @@ static struct phase {
     long pending, done, errors, closed, given_up;
     long slow[WINDOWS]; /* by due time: slow requests, less the others */
 } phase;
-static struct connection *all; /* the bystanders are last */
+/* The two processes share these. The bystanders are last. */
+static struct connection *all;
+static struct {
+    _Atomic long errors, closed;
+} *faults; /* of the bystanders */
 static long n, depth, histogram[BUCKETS];
 static int poller;
-static bool alone, http;
+static bool alone, http, library;
 static struct coat_loop *loop; /* with --library */
 static const char *target;
 static double patience, slow_ms;
@@ -147,8 +157,9 @@ static void flush(struct connection *c)
     long left, took = 1;
 
     if (c->library) {
+        const long most = depth > LIBRARY_DEPTH ? depth : LIBRARY_DEPTH;
         for (; c->sent < c->due * c->size &&
-               c->sent < (c->answered + LIBRARY_DEPTH) * c->size;
+               c->sent < (c->answered + most) * c->size;
              c->sent += c->size)
             submit(c->library, c->ring + (c->first + c->sent) % c->ring_size);
         return;
@@ -183,6 +194,12 @@ static double due_at(const struct connection *c)
     return phase.rate > 0 ? (double)(batch * phase.batch) / phase.rate : 0;
 }
 
+static bool is_late(const struct connection *c, double t)
+{
+    return patience > 0 && phase.rate > 0 &&
+           t - phase.began - due_at(c) >= patience;
+}
+
 static void count_speed(const struct connection *c, double t)
 {
     const long window = (long)(due_at(c) * WINDOWS_PER_SECOND);
@@ -196,6 +213,10 @@ static void count_answer(struct connection *c, double t)
 {
     if (c >= all + n) {
         c->longest = t - c->asked > c->longest ? t - c->asked : c->longest;
+    } else if (is_late(c, t)) {
+        count_speed(c, t + patience);
+        phase.given_up++;
+        c->failed = false;
     } else if (!c->failed) {
         long bucket = (long)((t - phase.began - due_at(c)) * 1e6);
         count_speed(c, t);
@@ -337,8 +358,7 @@ static void open_connection(struct connection *c)
 
 static void give_up_if_late(struct connection *c, double t)
 {
-    if (c->socket.fd < 0 || c->answered == c->due ||
-        t - phase.began - due_at(c) < patience)
+    if (c->socket.fd < 0 || c->answered == c->due || !is_late(c, t))
         return;
     for (; c->answered < c->due; c->answered++) {
         count_speed(c, t + patience);
@@ -360,16 +380,10 @@ static void offer(double t)
 {
     const double until = (t < phase.end ? t : phase.end) - phase.began;
 
+    for (long i = 0; patience > 0 && i < n; i++)
+        give_up_if_late(&all[i], t);
     while ((double)(phase.batches * phase.batch) < until * phase.rate)
         ask(&all[phase.batches++ % n], phase.batch);
-    for (long i = 0; patience > 0 && phase.rate > 0 && i < n; i++)
-        give_up_if_late(&all[i], t);
-    for (struct connection *c = all + n; c < all + n + BYSTANDERS; c++)
-        if (!alone && c->due == c->answered && t > c->asked + 0.02 &&
-            (t < phase.end || phase.pending > BYSTANDERS)) {
-            c->asked = t;
-            ask(c, 1);
-        }
 }
 
 /* Nanoseconds until the next request is due, and at most a millisecond. */
@@ -403,6 +417,33 @@ static void serve(void)
     require(!loop || !coat_loop_process(loop), "the library's loop failed");
 }
 
+[[noreturn]] static void stand_by(void)
+{
+    for (;; serve()) {
+        for (struct connection *c = all + n; c < all + n + BYSTANDERS; c++)
+            if (c->due == c->answered && now() > c->asked + 0.02) {
+                c->asked = now();
+                ask(c, 1);
+            }
+        faults->errors += phase.errors;
+        faults->closed += phase.closed;
+        phase.errors = phase.closed = 0;
+    }
+}
+
+/* Waits for the bystanders' current requests, and adds their faults. */
+static void join_bystanders(double limit)
+{
+    for (struct connection *c = all + n; c < all + n + BYSTANDERS; c++) {
+        const long due = c->due;
+        while (c->answered < due && c->socket.fd >= 0 && now() < limit)
+            serve();
+        phase.pending += c->answered < due && c->socket.fd >= 0;
+    }
+    phase.errors += atomic_exchange(&faults->errors, 0);
+    phase.closed += atomic_exchange(&faults->closed, 0);
+}
+
 static double percentile_ms(long thousandths)
 {
     long i = 0;
@@ -427,11 +468,12 @@ static double slow_until(void)
 /* Returns false if replies are missing at the time limit. */
 static bool run(double rate, double seconds)
 {
-    double t, offered = 0;
+    double t, limit, offered = 0;
 
     memset(histogram, 0, sizeof histogram);
-    for (struct connection *c = all; c < all + n + BYSTANDERS; c++)
-        c->longest = (double)(c->due = c->answered = c->sent = 0);
+    for (struct connection *c = all; c < all + n; c++)
+        c->due = c->answered = c->sent = 0;
+    all[n].longest = all[n + 1].longest = 0;
     t = now();
     phase = (struct phase){rate, t, t + seconds,
                            1 + (long)((rate - 1) / WRITES_PER_SECOND)};
@@ -444,10 +486,13 @@ static bool run(double rate, double seconds)
     for (long i = 0; i < n; i++) /* what the kernel has taken in time */
         offered += (double)all[i].sent / (double)all[i].size;
     offered /= (t = now()) - phase.began;
-    for (; phase.pending && t < phase.end + 10 + PATIENCE * seconds; serve())
+    limit = phase.end + 10 + PATIENCE * seconds;
+    for (; phase.pending && t < limit; serve())
         offer(t = now());
+    t = now();
+    join_bystanders(limit);
     printf("%.0f %.1f %ld %ld %ld %.3f %.3f %.3f %.1f %.1f %ld %.1f\n", offered,
-           (double)phase.done / (now() - phase.began), phase.errors,
+           (double)phase.done / (t - phase.began), phase.errors,
            phase.closed, phase.pending, percentile_ms(500), percentile_ms(990),
            percentile_ms(999), all[n].longest * 1e3, all[n + 1].longest * 1e3,
            phase.given_up, slow_until());
@@ -476,19 +521,49 @@ static void parse_options(int argc, char **argv)
         {"patience", required_argument, NULL, 'p'},
         {"slow", required_argument, NULL, 's'},
         {}};
-    char error[COAT_ERROR_MAX];
 
     for (int o; (o = getopt_long(argc, argv, "+", options, NULL)) != -1;) {
         require(o != '?', "see the options in open_load.c");
         alone |= o == 'a';
         http |= o == 'h';
-        if (o == 'l')
-            require((loop = coat_loop_new(error, sizeof error)), error);
+        library |= o == 'l';
         if (o == 'p')
             patience = atof(optarg);
         if (o == 's')
             slow_ms = atof(optarg);
     }
+}
+
+static void *shared_memory(size_t size)
+{
+    void *p = mmap(NULL, size, PROT_READ | PROT_WRITE,
+                   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+    require(p != MAP_FAILED, "out of memory");
+    return p;
+}
+
+/* Returns true in the bystanders' process, which ends with this one. */
+static bool fork_bystanders(void)
+{
+    const pid_t parent = getpid(), child = fork();
+
+    require(child >= 0, "cannot fork");
+    if (!child && (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent))
+        exit(1);
+    return !child;
+}
+
+static void open_poller(void)
+{
+    char error[COAT_ERROR_MAX];
+
+    poller = epoll_create1(0);
+    if (!library)
+        return;
+    require((loop = coat_loop_new(error, sizeof error)), error);
+    epoll_ctl(poller, EPOLL_CTL_ADD, coat_loop_fd(loop),
+              &(struct epoll_event){EPOLLIN});
 }
 
 int main(int argc, char **argv)
@@ -501,6 +576,7 @@ int main(int argc, char **argv)
          "Content-Length: 1\r\n\r\n1"}};
     char request[REQUEST_MAX], *ring;
     const long size = (long)fread(request, 1, sizeof request, stdin);
+    bool stands_by;
 
     parse_options(argc, argv);
     argc -= optind - 1;
@@ -514,13 +590,11 @@ int main(int argc, char **argv)
     signal(SIGUSR1, end_early);
     target = argv[1];
     ring = make_ring(request, size, atol(argv[4]));
-    all = calloc((size_t)n + BYSTANDERS, sizeof *all);
-    require(all, "out of memory");
-    poller = epoll_create1(0);
-    if (loop)
-        epoll_ctl(poller, EPOLL_CTL_ADD, coat_loop_fd(loop),
-                  &(struct epoll_event){EPOLLIN});
-    for (long i = 0; i < n + BYSTANDERS; i++) {
+    all = shared_memory(((size_t)n + BYSTANDERS) * sizeof *all);
+    faults = shared_memory(sizeof *faults);
+    stands_by = !alone && fork_bystanders();
+    open_poller();
+    for (long i = stands_by * n; i < n + stands_by * BYSTANDERS; i++) {
         struct connection *c = &all[i];
         c->ring = i < n ? ring : others[http][i - n];
         c->size = i < n ? size : (long)strlen(c->ring);
@@ -529,6 +603,8 @@ int main(int argc, char **argv)
         c->replies = i < n ? atol(argv[5]) : 1;
         open_connection(c);
     }
+    if (stands_by)
+        stand_by();
     for (double end = now() + 0.05; now() < end;)
         serve(); /* the server is still accepting, or ending handshakes */
     for (int i = 6; run(atof(argv[i]), atof(argv[i + 1])) && (i += 2) < argc;)
