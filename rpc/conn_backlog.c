@@ -4,6 +4,7 @@
 #include <limits.h>
 
 #include "rpc/conn_private.h"
+#include "rpc/net/address.h"
 
 enum {
     FIRST_QUANTUM_MIN = 8,
@@ -74,4 +75,15 @@ unsigned conn_set_share(const struct conn_set *set)
     unsigned n = set->line_count + set->called_count + set->backlogged;
 
     return CONN_ROUND_MESSAGES / MAX_OF(n, 1u);
+}
+
+bool conn_close_if_reset(struct conn *c)
+{
+    char peer[ADDRESS_MAX + 1] = "?";
+
+    if (conn_look(c).ended)
+        conn_peer(c, peer);
+    if (!peer[0])
+        conn_close(c, STATUS_CONNECTION, "the peer is gone");
+    return !peer[0];
 }

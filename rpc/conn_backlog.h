@@ -18,9 +18,14 @@
 
 enum { CONN_ROUND_MESSAGES = 8192 };
 
+/* Returns how many messages `c` may deliver before others have their turn. */
+unsigned conn_quantum(const struct conn *c);
 /* Divides CONN_ROUND_MESSAGES among the connections that have input waiting,
  * paused ones included. */
 unsigned conn_set_share(const struct conn_set *set);
+/* Closes `c` and returns true if its peer has reset it, which a peer that has
+ * closed does at the next output. Asks the kernel. */
+bool conn_close_if_reset(struct conn *c);
 
 /* `recent_us` returns when the owner last read its clock, without reading it.
  * The owner should read it after each message that may be costly. The set then

@@ -4,6 +4,7 @@
 
 #include <sys/queue.h>
 
+#include "rpc/conn_backlog.h"
 #include "rpc/conn_hold.h"
 #include "rpc/conn_reserve.h"
 
@@ -202,8 +203,6 @@ bool conn_line_is_over(struct conn_set *set, uint64_t since);
 
 /* Call after delivering, and when the input is dropped. */
 void conn_backlog_update(struct conn *c);
-/* Returns how many messages `c` may deliver before others have their turn. */
-unsigned conn_quantum(const struct conn *c);
 /* Call between messages. Returns true if the quantum has used up its time. */
 bool conn_slice_is_over(struct conn *c, uint64_t began_ns, unsigned quantum);
 

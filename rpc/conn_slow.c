@@ -66,10 +66,13 @@ void conn_seek_end(struct conn *c)
 
 bool conn_reads_ahead(const struct conn *c)
 {
-    enum { GATHER_BYTES = 512 << 10 };
+    enum { GATHER_MIN = 64, GATHER_MAX = 1024, MESSAGE_BYTES = 512 };
     size_t max = c->set->options.partial_max;
+    size_t share = MIN_OF(MAX_OF(conn_set_share(c->set), (unsigned)GATHER_MIN),
+                          (unsigned)GATHER_MAX);
 
-    if (c->gathers && c->in.size - c->in_at < GATHER_BYTES && !is_full(c) &&
+    if (c->gathers && c->in.size - c->in_at < share * MESSAGE_BYTES &&
+        !is_full(c) &&
         (!max || c->set->partial < max / 8))
         return true;
     if (c->seeks_end && !is_full(c) && (!max || c->set->partial < max / 16))

@@ -9,8 +9,42 @@
 #include <stdlib.h>
 
 #include "node/core/request/read/read_queue.h"
+#include "rpc/conn_backlog.h"
 
-enum { READING_MAX = 16 /* concurrent reads on worker threads, per client */ };
+enum {
+    READING_MAX = 16, /* concurrent reads on worker threads, per client */
+    SHARE_MIN = 16,
+};
+
+/* In a backlog, clients with requests in flight or in their input share the
+ * limit. One that takes no progress reports would resend what is not read. */
+static unsigned requests_allowed(const struct client *c)
+{
+    const struct native *d = c->native;
+
+    if (d->running < NATIVE_REQUESTS_MAX || !c->takes_progress || c->exempt)
+        return NATIVE_REQUESTS_MAX;
+    return MAX_OF(MIN_OF(NATIVE_REQUESTS_MAX / d->active,
+                         conn_quantum(c->conn) / 2),
+                  (unsigned)SHARE_MIN);
+}
+
+void native_pace(struct client *c)
+{
+    const unsigned running = c->under_way - c->waits;
+
+    c->paced_at = c->native->l->ticks;
+    if (!c->paused && running >= requests_allowed(c)) {
+        c->paused = true;
+        c->limited |= running < NATIVE_REQUESTS_MAX;
+        conn_pause(c->conn);
+    } else if (c->paused && running < requests_allowed(c) / 2) {
+        c->paused = false;
+        c->resumed = c->takes_progress;
+        if (!c->pass.attempt)
+            conn_resume(c->conn);
+    }
+}
 
 static bool has_room(const struct client *c)
 {

@@ -1,8 +1,8 @@
 /* native.c - the native door: clients' frames to requests, replies to frames.
  *
  * Requests of one connection are decoded as they come and answered in any
- * order. A connection that has NATIVE_REQUESTS_MAX under way is not read from
- * until some are answered, so a client cannot make the node hold more.
+ * order. A connection that has NATIVE_REQUESTS_MAX under way, or its share of a
+ * backlog, is not read from until some are answered.
  * What waits for room: backpressure.c; when all places are taken:
  * reserved_connections.c. */
 #include "node/front/native/native.h"
@@ -26,6 +26,7 @@
 #include "proto/codec/codec.h"
 #include "proto/op/flushdb.h"
 #include "proto/op/operation_limit.h"
+#include "rpc/conn_backlog.h"
 #include "rpc/listener.h"
 #include "rpc/net/memory.h"
 #include "rpc/net/pipe.h"
@@ -159,6 +160,10 @@ static void on_data(struct client *c, const struct frame_header *h,
         (c->under_way ? c->writes : 0) + operation_is_write(q->operation.op);
     c->under_way++;
     c->waits += q->operation.op == OP_AWAIT;
+    if (q->operation.op != OP_AWAIT) {
+        c->native->running++;
+        c->native->active += c->under_way - c->waits == 1;
+    }
     native_outcome_begin(c, q);
     /* Also sample what will be refused, because its retry does not count. */
     if ((st == STATUS_OK || st == STATUS_BUSY) &&
@@ -182,15 +187,10 @@ static void on_data(struct client *c, const struct frame_header *h,
         st = STATUS_BUSY;
     if (st == STATUS_OK)
         st = submit(c, h, q, &why);
-    if (st != STATUS_OK) {
+    if (st != STATUS_OK)
         refuse(c, q, st, why);
-        return;
-    }
-    if (c->conn && c->under_way - c->waits >= NATIVE_REQUESTS_MAX &&
-        !c->paused) {
-        c->paused = true;
-        conn_pause(c->conn);
-    }
+    else if (c->conn)
+        native_pace(c);
 }
 
 /* Watches are not counted among the requests: they stay. */
@@ -437,6 +437,9 @@ static void on_frame(struct conn *conn, const struct frame_header *h,
     enum status st = STATUS_OK;
     const char *why = NULL;
 
+    if (c->resumed && conn_close_if_reset(conn))
+        return;
+    c->resumed = false;
     /* The HTTP frontend has already limited what it passes on. */
     if (c->pass.limiter && !c->pass.inherited && !within_limits(c, h, payload))
         return;
@@ -541,7 +544,10 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->usual = 0;
     native_forget_held(c);
     native_forget_keys(c);
-    c->under_way = c->waits = c->watches = c->asked = 0;
+    d->running -= c->under_way - c->waits;
+    d->active -= c->under_way > c->waits;
+    c->limited = c->resumed = false;
+    c->under_way = c->waits = c->watches = c->asked = c->exempt = 0;
     c->wakes_until = (instant){0};
     c->paused = c->ending = c->refused = c->dismissed = false;
     c->next_free = d->free_head;

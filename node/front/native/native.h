@@ -47,6 +47,10 @@ struct client {
      * under_way. */
     uint32_t asked;
     bool paused;
+    bool limited;        /* paused at its share since the last report */
+    bool resumed;        /* it has delivered nothing since its pause */
+    unsigned paced_at;   /* the tick of the pause, or of a reply during it */
+    unsigned exempt;     /* ticks for which it has no share */
     bool ending;         /* close after the last pending reply */
     /* `guest` marks an extra connection, accepted above the client limit for
      * status requests only. `refused` means that it was denied a data
@@ -92,6 +96,8 @@ struct native {
     uint32_t count, cap;
     uint32_t free_head;  /* index + 1 of the first free entry in `v` */
     unsigned open;
+    /* The sum of under_way - waits, and the clients that add to it. */
+    unsigned running, active;
     TAILQ_HEAD(, client) holding;
     TAILQ_HEAD(, client) guests; /* reserved connections, oldest first */
     unsigned n_guests;
@@ -157,6 +163,9 @@ size_t native_waiting(const struct loop *l, uint64_t conn);
 void native_reply(struct loop *l, const struct effect *e);
 
 /* ---- backpressure.c: delays reads for clients with much unsent output ---- */
+
+/* Pauses or resumes the client, by the number of its requests in flight. */
+void native_pace(struct client *c);
 
 /* Callbacks of the frontend; see struct frontend. */
 bool native_hold_read(struct loop *l, const struct effect *e);

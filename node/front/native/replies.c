@@ -150,8 +150,12 @@ void native_reply(struct loop *l, const struct effect *e)
         c->watches--;
     else
         return; /* a closing connection's watches end without a reply */
-    if (e->reply.op == OP_AWAIT && c->waits)
+    if (e->reply.op == OP_AWAIT && c->waits) {
         c->waits--;
+    } else if (e->reply.op != OP_WATCH) {
+        c->native->running--;
+        c->native->active -= c->under_way == c->waits;
+    }
     native_answered(c, e->reply.to.id);
     native_note_reply(c, e);
     if (e->reply.op == OP_AWAIT && e->reply.reply.status == STATUS_TIMEOUT &&
@@ -195,9 +199,6 @@ void native_reply(struct loop *l, const struct effect *e)
     encode_reply(l, asked, e, out);
     end_reply(c);
     native_end_if_answered(c);
-    if (c->paused && c->under_way - c->waits < NATIVE_REQUESTS_MAX / 2) {
-        c->paused = false;
-        if (!c->pass.attempt)
-            conn_resume(c->conn);
-    }
+    if (c->paused)
+        native_pace(c);
 }

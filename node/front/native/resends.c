@@ -7,26 +7,46 @@
 #include "node/front/native/native.h"
 
 #include "node/core/txn/progress.h"
+#include "proto/codec/report.h"
 #include "rpc/types.h"
 
 enum { TELL_TICKS = 2, BUSY_MS = 2 * PROGRESS_EVERY_MS };
+enum { STUCK_TICKS = 5, EXEMPT_TICKS = 30 };
 
+/* A client that is held to its share cannot probe, so it hears from the node at
+ * each tick, and its unread requests advance in any group. If it gets no reply,
+ * it is exempted: requests for a stuck group must not keep out its others. */
 void native_tell_progress(struct native *d)
 {
     const struct frame_header h = {.kind = FRAME_ONEWAY,
                                    .type = MESSAGE_PROGRESS};
-    struct buf groups = {0};
+    const struct shard *s = d->l->shard;
+    const bool is_due = s && !(d->l->ticks % TELL_TICKS);
+    struct buf groups = {0}, all = {0};
 
-    if (d->l->shard && !(d->l->ticks % TELL_TICKS))
-        progress_list_groups(d->l->shard, &groups);
-    for (uint32_t i = 0; groups.size && i < d->count; i++) {
-        const struct client *c = d->v[i];
-        const struct slice part = buf_slice(&groups);
-        if (c->conn && c->takes_progress && c->under_way > c->waits &&
+    if (is_due)
+        progress_list_groups(s, &groups);
+    for (unsigned i = 0; is_due && i < shard_map(s)->n_groups; i++) {
+        buf_u32(&all, shard_map(s)->groups[i].id);
+        buf_u32(&all, shard_map(s)->groups[i].id | PROGRESS_STALE);
+    }
+    for (uint32_t i = 0; i < d->count; i++) {
+        struct client *c = d->v[i];
+        const struct slice part = buf_slice(c->limited ? &all : &groups);
+        if (!c->conn || !c->takes_progress)
+            continue;
+        if ((c->limited || (part.size && c->under_way > c->waits)) &&
             !c->ending && conn_pending(c->conn) < NATIVE_HOLD_BYTES)
             (void)conn_send(c->conn, &h, &part, 1, CONN_NORMAL);
+        c->exempt -= c->exempt > 0;
+        if (c->limited && d->l->ticks - c->paced_at >= STUCK_TICKS) {
+            c->exempt = EXEMPT_TICKS;
+            native_pace(c);
+        }
+        c->limited &= !c->exempt && (c->paused || !is_due);
     }
     buf_release(&groups);
+    buf_release(&all);
 }
 
 /* Returns NULL unless the client is an old library. A request that loses its

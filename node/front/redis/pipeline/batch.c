@@ -173,6 +173,8 @@ static bool try_batch(struct redis_client *c)
     struct batch_survey survey = batch_look_ahead(c);
     struct redis_batch *b;
 
+    if (survey.shared && !c->muted && conn_close_if_reset(c->conn))
+        return false;
     if (survey.gives_way) {
         p->waited = true; /* so that it tries again */
         conn_give_way(c->conn);
@@ -422,5 +424,8 @@ void redis_batch_after(struct redis_client *c)
                                                b->answers.size - b->reads_at));
     if (c->tracker)
         redis_tracking_batch_replayed(c);
+    /* Sending the replies first shows whether the client is gone. */
+    if (b->survey.shared && !c->stalled)
+        redis_yield(c);
     batch_end(c);
 }

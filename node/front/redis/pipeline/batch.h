@@ -27,6 +27,7 @@ struct batch_survey {
     size_t bytes;    /* input bytes that a batch could cover */
     bool wanted;
     bool gives_way;  /* it is too long to go before other clients' input */
+    bool shared;     /* it is limited to the client's share of a backlog */
     bool crosses;
     bool publishes;  /* the leader publishes messages of transactions */
     /* The batch must not span groups, to keep its published messages in

@@ -22,6 +22,10 @@ enum {
     /* A batch is one command, of which a change stream may keep only
      * ASSEMBLY_ENTRY_BYTES: an old and a new MiB for so many keys. */
     STREAMED_KEYS_MAX = 16,
+    CROWDED_BYTES = 256 << 10, /* of the commands that a loop has in progress */
+    /* Redis reads this much at once, and runs it even if its client is gone. */
+    WHOLE_BYTES = 16 << 10,
+    SHARE_MIN = 64,
 };
 
 enum role {
@@ -265,6 +269,24 @@ static bool is_streamed(const struct redis_command *what,
              content & CONTENT_PREVIOUS));
 }
 
+/* Returns how many commands a batch may have. A batch cannot be recalled, so
+ * in a backlog the rest waits in the input, which ends with its connection. */
+static unsigned share_of(const struct redis_client *c)
+{
+    const struct redis *d = c->door;
+    unsigned running = d->n_cmds - d->n_free, share = conn_quantum(c->conn);
+
+    if (d->kept >= CROWDED_BYTES && running > d->blocked)
+        share = MIN_OF(share, CONN_ROUND_MESSAGES / (running - d->blocked));
+    return MAX_OF(share, (unsigned)SHARE_MIN);
+}
+
+static bool may_split(const struct redis_client *c)
+{
+    return !c->over_http && (c->pipeline.input.size > WHOLE_BYTES ||
+                             !conn_peer_has_ended(c->conn));
+}
+
 struct batch_survey batch_look_ahead(struct redis_client *c)
 {
     const struct redis_pipeline *p = &c->pipeline;
@@ -275,6 +297,7 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
     struct unit u = {.scan = &s};
     const enum change_content content = stream_content(c);
     unsigned streamed = 0, allowed = conn_batch_max(c->conn);
+    unsigned share = share_of(c);
     enum role role;
 
     s.input.size = MIN_OF(s.input.size, (size_t)BATCH_BYTES);
@@ -308,6 +331,9 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
         u = (struct unit){.scan = &s};
         out.bytes = s.at;
         left--;
+        out.shared = !--share && s.at < s.input.size && may_split(c);
+        if (out.shared)
+            break;
     }
     out.wanted = rule_wants_batch(&rule);
     out.crosses = rule.several;

@@ -65,7 +65,9 @@ coat_unit_tests(
   LIBS coat_daemon_test)
 
 target_link_options(unit_node_front_native_resends PRIVATE
-  -Wl,--wrap=progress_reported)
+  -Wl,--wrap=progress_reported,--wrap=progress_list_groups,--wrap=shard_map
+  -Wl,--wrap=conn_send,--wrap=conn_pending,--wrap=conn_quantum
+  -Wl,--wrap=conn_pause,--wrap=conn_resume)
 target_link_options(unit_node_front_redis_retry_order PRIVATE
   -Wl,--wrap=redis_submit,--wrap=conn_closing
   -Wl,--wrap=conn_pending,--wrap=conn_set_pending)
