@@ -20,8 +20,8 @@ set(from_proto
   codec/codec.c codec/codec_fast.c codec/codec_operate.c codec/codec_stream.c
   codec/envelope.c codec/join.c codec/map_codec.c codec/slot_ranges.c
   map/map.c map/map_move.c map/map_recover.c map/map_role.c
-  op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c
-  op/scan.c op/scan_cover.c op/snapshot.c op/value_type.c op/watch.c
+  op/await.c op/guard.c op/keyspace.c op/operation.c op/operation_check.c
+  op/round.c op/scan.c op/scan_cover.c op/snapshot.c op/value_type.c op/watch.c
   merge/txn_merge.c
   text/base64.c)
 list(TRANSFORM from_rpc PREPEND ${PROJECT_SOURCE_DIR}/rpc/)

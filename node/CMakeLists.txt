@@ -67,7 +67,7 @@ endif()
 # How clients come in. The shell knows it by a table (shell/frontend.h).
 add_library(coat_front STATIC
   front/audit.c front/authorize.c front/backpressure.c front/doors.c
-  front/health.c front/logins.c front/throttle.c
+  front/health.c front/logins.c front/once_id.c front/throttle.c
   front/limits/limiter.c front/limits/pacing.c front/redis/admin/limits.c
   front/http/access.c front/http/exposition.c front/http/http.c
   front/http/authenticate.c front/http/exchange.c front/http/intake.c
@@ -84,6 +84,7 @@ add_library(coat_front STATIC
   front/native/relay.c front/native/relay_target.c front/native/replies.c
   front/native/status.c front/native/traffic.c front/native/resends.c
   front/native/translate.c front/native/watch.c
+  front/redis/coat/changes.c
   front/redis/commands/abandoned.c
   front/redis/across.c front/redis/commands/admission.c
   front/redis/reply/answer.c front/redis/reply/outage.c
@@ -115,12 +116,14 @@ add_library(coat_front STATIC
   front/block_args.c front/redis/commands/cursor.c
   front/redis/commands/exec.c front/redis/commands/several.c
   front/redis/commands/flush.c
+  front/redis/coat/guards.c
   front/redis/commands/key.c front/redis/commands/key_walk.c
   front/redis/commands/key_walk_moment.c front/redis/commands/multi.c
   front/redis/commands/random_key.c front/redis/admin/share.c
   front/redis/commands/scan.c
   front/redis/commands/scan_page.c front/redis/commands/script.c
   front/redis/commands/function.c
+  front/redis/coat/lock.c
   front/redis/commands/string.c front/redis/commands/watch.c
   front/redis/sentinel/commands.c front/redis/sentinel/events.c
   front/redis/sentinel/names.c front/redis/sentinel/report.c

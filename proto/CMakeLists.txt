@@ -52,8 +52,8 @@ add_library(coat_proto STATIC
   standby/diagnosis.c
   standby/standby.c standby/standby_refusal.c standby/role_table.c
   merge/txn_merge.c op/key_filter.c
-  op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c op/scan.c
-  op/scan_cover.c op/snapshot.c op/value_type.c op/watch.c
+  op/await.c op/guard.c op/keyspace.c op/operation.c op/operation_check.c
+  op/round.c op/scan.c op/scan_cover.c op/snapshot.c op/value_type.c op/watch.c
   rdb/bloom.c
   rdb/rdb_file.c rdb/rdb_io.c rdb/rdb_pack.c rdb/rdb_stream.c rdb/rdb_value.c
   rdb/rdb_cbor.c rdb/rdb_module.c rdb/rdb_template.c rdb/rdb_writer.c

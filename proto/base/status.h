@@ -67,7 +67,8 @@ enum retry { RETRY_NO, RETRY_SAFE, RETRY_UNSAFE };
     X(FENCED, 43, RETRY_NO, "a newer fencing token was presented")             \
     X(TOO_MANY, 44, RETRY_NO, "over 4096 watches a connection, 20000 a node")  \
     X(UNAUTHENTICATED, 45, RETRY_NO, "not logged in")                          \
-    X(READONLY, 46, RETRY_SAFE, "this cluster is read-only")
+    X(READONLY, 46, RETRY_SAFE, "this cluster is read-only")                   \
+    X(REUSED, 47, RETRY_NO, "the ID was used for a different request")
 
 enum [[nodiscard]] status {
 #define X(name, wire, retry, text) STATUS_##name = wire,

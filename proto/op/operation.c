@@ -13,6 +13,7 @@ enum {
     TRANSACTION_HEADER_BYTES = 8,
     REPLY_HEADER_BYTES = 40,
     REPLY_HAS_VALUE = 1,
+    REPLY_REPEATED = 2,
 };
 
 static bool has_expire(uint32_t flags)
@@ -22,7 +23,7 @@ static bool has_expire(uint32_t flags)
 
 static bool has_if_value(uint32_t flags)
 {
-    return flags & (OPERATION_IF_VALUE | OPERATION_SNAPSHOT);
+    return flags & (OPERATION_IF_VALUE | OPERATION_SNAPSHOT | OPERATION_ONCE);
 }
 
 size_t operation_bytes(const struct operation *o)
@@ -286,7 +287,8 @@ uint8_t *operation_reply_write(const struct operation_reply *m, uint8_t *at)
     struct slice value = m->has_value ? m->value : slice_of("", 0);
 
     put_u16(at, (uint16_t)m->status);
-    at[2] = m->has_value ? REPLY_HAS_VALUE : 0;
+    at[2] = (m->has_value ? REPLY_HAS_VALUE : 0) |
+            (m->repeated ? REPLY_REPEATED : 0);
     at[3] = 0;
     put_u32(at + 4, (uint32_t)value.size);
     put_u64(at + 8, m->version);
@@ -319,8 +321,9 @@ enum status operation_reply_decode(struct slice bytes,
     m->argument = reader_u64(&r);
     m->value = reader_bytes(&r, size);
     m->has_value = flags & REPLY_HAS_VALUE;
-    if (r.failed || reader_left(&r) || zero || flags & ~REPLY_HAS_VALUE ||
-        (size && !m->has_value))
+    m->repeated = flags & REPLY_REPEATED;
+    if (r.failed || reader_left(&r) || zero ||
+        flags & ~(REPLY_HAS_VALUE | REPLY_REPEATED) || (size && !m->has_value))
         return STATUS_BAD_MESSAGE;
     return STATUS_OK;
 }

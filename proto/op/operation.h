@@ -9,7 +9,7 @@
  *     u64 expire    OPERATION_TTL, OPERATION_DEADLINE
  *     u64 version   OPERATION_IF_VERSION
  *     u64 fence     OPERATION_IF_FENCE
- *     u32 size and that many bytes   OPERATION_IF_VALUE, OPERATION_SNAPSHOT
+ *     u32 size and that many bytes   one of IF_VALUE, SNAPSHOT and ONCE
  *
  * Which there are, and what each takes: operation_table.h.
  *
@@ -132,7 +132,7 @@ struct operation {
     uint64_t expire;       /* with TTL or DEADLINE */
     uint64_t if_version;
     uint64_t fence;
-    struct slice if_value; /* with SNAPSHOT: the reference of snapshot.h */
+    struct slice if_value; /* also for SNAPSHOT (snapshot.h), ONCE (guard.h) */
 };
 
 /* Bytes that operation_encode() appends. */
@@ -212,6 +212,7 @@ bool operation_keys(const struct operation *o, operation_key *visit, void *arg);
 
 /* `value`      see above; the page of a scan
  * `has_value`  an empty value is not none
+ * `repeated`   it is the reply of an earlier request with this ID: guard.h
  * `version`    of what was read or written; 0: none
  * `expire_at`  the key's deadline now; 0: none. Of GET, EXPIRE
  * `clock`      the group clock when it was executed, ms; 0: it was not
@@ -219,6 +220,7 @@ bool operation_keys(const struct operation *o, operation_key *visit, void *arg);
 #define OPERATION_REPLY_FIELDS                                                 \
     enum status status;                                                        \
     bool has_value;                                                            \
+    bool repeated;                                                             \
     struct slice value;                                                        \
     uint64_t version;                                                          \
     uint64_t expire_at;                                                        \

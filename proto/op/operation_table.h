@@ -35,13 +35,15 @@ enum operation_flag {
     OPERATION_ANY_GROUP = 1u << 17,  /* keys may span groups; see round.h */
     OPERATION_ABSENCE = 1u << 18,    /* GET: track a missing key; absence.h */
     OPERATION_SNAPSHOT = 1u << 19,   /* reads: at one moment; snapshot.h */
+    OPERATION_ONCE = 1u << 20,       /* writes: has the caller's ID; guard.h */
 };
-enum { OPERATION_FLAGS_ALL = (1u << 20) - 1 };
+enum { OPERATION_FLAGS_ALL = (1u << 21) - 1 };
 
 /* Common sets of accepted flags. */
 enum {
     TAKES_IF = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT |
-               OPERATION_IF_VERSION | OPERATION_IF_VALUE | OPERATION_IF_FENCE,
+               OPERATION_IF_VERSION | OPERATION_IF_VALUE | OPERATION_IF_FENCE |
+               OPERATION_ONCE,
     TAKES_TIMES = OPERATION_KEEP_TTL | OPERATION_TTL | OPERATION_DEADLINE,
     TAKES_EXPIRE = OPERATION_TTL | OPERATION_DEADLINE | OPERATION_PERSIST |
                    OPERATION_EXPIRE_NX | OPERATION_EXPIRE_XX |
@@ -101,7 +103,8 @@ enum operation_since {
       check_expire)                                                            \
     X(TRANSACT, 10,                                                            \
       KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_ADDS | KIND_PARTS,          \
-      OPERATION_IF_FENCE | OPERATION_ANY_GROUP, check_transact)                \
+      OPERATION_IF_FENCE | OPERATION_ONCE | OPERATION_ANY_GROUP,               \
+      check_transact)                                                          \
     /* from the leader: removes expired keys */                                \
     X(SWEEP, 11, 0, 0, NULL)                                                   \
     /* creates, alters or drops a keyspace: keyspace.h */                      \
@@ -167,7 +170,8 @@ enum operation_since {
     X(CALL, 35,                                                                \
       KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE | KIND_PARTS,      \
       OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_IF_VERSION |      \
-          OPERATION_TTL | OPERATION_PERSIST | OPERATION_ANY_GROUP,             \
+          OPERATION_IF_FENCE | OPERATION_ONCE | OPERATION_TTL |                \
+          OPERATION_PERSIST | OPERATION_ANY_GROUP,                             \
       call_check)                                                              \
     X(LOOK, 36,                                                                \
       KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE,       \

@@ -161,5 +161,8 @@ redis_now redis_ping, redis_echo, redis_time, redis_hello, redis_select,
     redis_discard, redis_unwatch;
 redis_now redis_cluster, redis_acl, redis_asking, redis_module;
 redis_start redis_acl_setuser, redis_acl_deluser;
+redis_now redis_once, redis_fence;
+redis_start redis_lock, redis_renew, redis_unlock, redis_changes,
+    redis_mirror_scan;
 
 #endif
