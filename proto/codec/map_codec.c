@@ -233,6 +233,7 @@ static void settings_fill(const struct cluster_map *from,
     to->next_group = from->next_group;
     to->has_next_group = from->next_group != last_group + 1;
     to->has_level = (to->level = from->level) != 1;
+    to->has_guards_since = (to->guards_since = from->guards_since_ms) != 0;
     to->has_paused = to->paused = from->paused;
     to->has_ignores_clients = to->ignores_clients = from->ignores_clients;
     to->has_read_leases = to->read_leases = from->read_leases;
@@ -471,6 +472,7 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
     to->epoch = from->epoch;
     to->next_replica = from->next_replica;
     to->level = from->level;
+    to->guards_since_ms = from->guards_since;
     to->paused = from->paused;
     to->ignores_clients = from->ignores_clients;
     to->read_leases = from->read_leases;

@@ -181,6 +181,8 @@ struct cluster_map {
     uint32_t next_node;     /* the next node id to give */
     uint32_t next_group;    /* the next group id to give */
     uint32_t level;         /* of features that all members know; 1... */
+    uint64_t guards_since_ms; /* when it was raised to LEVEL_OF_GUARDS, by the
+                                 meta group's clock; 0: it was not */
     bool paused;            /* nothing is moved or replaced unasked */
     bool read_leases;       /* leaders may answer reads under a lease */
     bool restoring;         /* its groups own no slots until they have those of

@@ -8,6 +8,7 @@
 #include <assert.h>
 
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 #include "proto/map/map_change.h"
 
 enum { RECORD_FORMAT = 1, RECORD_BYTES = 16 };
@@ -31,6 +32,7 @@ void machine_map(struct doing *d, const struct operation *o, struct result *r)
 {
     struct cluster_map *map = d->m->map;
     uint64_t before = map->epoch;
+    const bool had_guards = map->level >= LEVEL_OF_GUARDS;
     struct map_change c;
 
     if (map_change_decode(o->value, &c) != STATUS_OK)
@@ -39,6 +41,8 @@ void machine_map(struct doing *d, const struct operation *o, struct result *r)
         c.epoch = 0;
     r->status = map_change_apply(map, &c, &r->argument, NULL);
     r->version = map->epoch;
+    if (!had_guards && map->level >= LEVEL_OF_GUARDS)
+        map->guards_since_ms = d->s->clock_ms;
     if (map->epoch != before)
         machine_map_changed(d->m, d->s);
 }
