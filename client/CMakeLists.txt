@@ -18,7 +18,7 @@ set(client_sources
   engine/login/cert_reload.c engine/detail.c engine/engine.c engine/fail_fast.c
   engine/failover.c engine/fallback.c engine/login/handshake.c
   engine/leave.c engine/link.c engine/login/login.c engine/map_fetch.c engine/order.c
-  engine/nearest.c engine/outcome/reporter.c
+  engine/nearest.c engine/once.c engine/outcome/reporter.c
   engine/primary/choice.c engine/primary/primary.c engine/primary/probe.c
   engine/pieces.c engine/request.c engine/retry.c engine/routes.c
   engine/settle.c engine/sleep.c engine/timing/catch_up.c engine/timing/pacer.c

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "client/engine/detail.h"
+#include "client/engine/once.h"
 #include "client/operate.h"
 #include "client/stream/flow.h"
 #include "proto/base/headroom.h"
@@ -426,10 +427,16 @@ enum coat_status operate_start(struct coat_client *c,
 {
     struct operation o = *op;
     bool write = operation_is_write(o.op);
+    struct once once;
     struct request *r;
     enum status rv;
 
     how = how ? how : &no_wishes;
+    if (write && c->once.name[0]) {
+        once = c->once;
+        c->once = (struct once){0};
+        once_begin(&o, &once);
+    }
     rv = admit(c, &o, how);
     if (rv) {
         c->why = detail_or_usual(rv, c->why);
@@ -467,6 +474,11 @@ enum coat_status operate_start(struct coat_client *c,
     if (write)
         order_add(&c->order, &r->order, r->order.hash);
     r->order.alone = operation_is(o.op, KIND_META); /* no key is there */
+    if (once_of(&o)) {
+        r->once = once_of(&o)->flags & ONCE_CLAIM ? ONCE_STAGE_BESIDE
+                                                  : ONCE_STAGE_DIRECT;
+        r->order.alone = true; /* a claim has no void */
+    }
     c->outstanding++;
     c->bytes += r->payload.size;
     c->counters.requests++;

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "client/operate.h"
 #include "client/stream/cursor.h"
 #include "client/stream/scan.h"
 #include "client/stream/scan_snapshot.h"
@@ -29,6 +30,39 @@ struct coat_client *embedded_client_new(
     c->open_user = user;
     snprintf(c->peers->text, sizeof c->peers->text, "the cluster");
     return c;
+}
+
+enum coat_status embedded_submit(struct coat_client *c,
+                                 const struct operation *o,
+                                 const struct coat_call *how,
+                                 coat_on_reply *on_reply, void *user)
+{
+    return operate_submit(c, o, how, on_reply, user);
+}
+
+void embedded_client_once(struct coat_client *c, const struct once *once)
+{
+    c->once = once ? *once : (struct once){0};
+}
+
+enum coat_status embedded_claim(struct coat_client *c, const struct once *once,
+                                uint8_t flags, uint64_t version,
+                                unsigned timeout, coat_on_reply *on_reply,
+                                void *user)
+{
+    const struct operation o = {.op = OP_DELETE, .key = once_name(once),
+                                .flags = version ? OPERATION_IF_VERSION : 0,
+                                .if_version = version};
+
+    c->once = *once;
+    c->once.flags = ONCE_CLAIM | flags;
+    return operate_submit(c, &o, &(struct coat_call){.timeout = timeout},
+                          on_reply, user);
+}
+
+bool embedded_reply_is_repeated(const struct coat_client *c)
+{
+    return c->is_repeated;
 }
 
 /* A node refuses at once for a group without a leader. */

@@ -7,6 +7,8 @@
 #include "proto/base/time.h"
 
 struct deleting;
+struct once;
+struct operation;
 struct stream;
 
 /* A client that opens no socket: each of its connections comes from `open`,
@@ -18,11 +20,32 @@ struct coat_client *embedded_client_new(
     struct stream *(*open)(void *user),
     void (*on_served)(void *user, uint32_t group, duration took), void *user);
 
-/* Like coat_delete_range(). `*out` is valid until `on_count` is called. */
+/* Submits any operation, as coat_set() does. */
+enum coat_status embedded_submit(struct coat_client *c,
+                                 const struct operation *o,
+                                 const struct coat_call *how,
+                                 coat_on_reply *on_reply, void *user);
+
+/* Gives the client's next write its caller's ID (engine/once.h). Copies `once`;
+ * NULL or a zeroed one is none. An empty fingerprint becomes that of the write.
+ * The write expires after ONCE_ATTEMPT_MS. */
+void embedded_client_once(struct coat_client *c, const struct once *once);
+/* Sends only a claim, with these further flags. A new record's reply is
+ * CROSS_GROUP with `version`. */
+enum coat_status embedded_claim(struct coat_client *c, const struct once *once,
+                                uint8_t flags, uint64_t version,
+                                unsigned timeout, coat_on_reply *on_reply,
+                                void *user);
+/* In a write's callback: is this the reply of an earlier write with its ID? */
+bool embedded_reply_is_repeated(const struct coat_client *c);
+
+/* Like coat_delete_range(). Each delete presents `fence`, unless that is 0.
+ * `*out` is valid until `on_count` is called. */
 enum coat_status embedded_delete_range(struct coat_client *client,
                                        const struct coat_scan_options *options,
-                                       bool dry_run, coat_on_count *on_count,
-                                       void *user, struct deleting **out);
+                                       bool dry_run, uint64_t fence,
+                                       coat_on_count *on_count, void *user,
+                                       struct deleting **out);
 /* Starts no further deletes. `on_count` is called once none is under way, which
  * may be before this returns. Not from a callback of the client. */
 void embedded_delete_range_cancel(struct deleting *d);

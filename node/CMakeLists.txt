@@ -74,6 +74,7 @@ add_library(coat_front STATIC
   front/http/json_text.c front/http/probes.c front/http/sessions.c
   front/http/metrics/history.c
   front/http/metrics.c front/http/process.c front/http/routes.c
+  front/http/claim.c
   front/http/idempotency.c front/http/server.c front/http/submission.c
   front/http/redis/commands.c front/http/redis/handler.c
   front/http/redis/reply.c front/http/redis/request.c

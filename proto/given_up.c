@@ -7,6 +7,7 @@
 #include "proto/base/planted.h"
 #include "proto/call/answer.h"
 #include "proto/call/eval.h"
+#include "proto/op/guard.h"
 #include "proto/slot.h"
 
 /* LEEWAY: our idea of the cluster's time may be wrong by so much. */
@@ -358,6 +359,8 @@ static bool may_write_a_key(const struct operation *o)
     struct transaction t = transaction_of(o);
     struct operation inside;
 
+    if (once_of(o) && once_of(o)->flags & ONCE_CLAIM)
+        return false;
     if (o->op == OP_EVAL)
         return (uint8_t)o->argument != EVAL_SCRIPT ||
                !(o->argument & EVAL_READ_ONLY);

@@ -23,6 +23,7 @@ uint16_t across_slot(const struct coat_client *c)
 static bool may_cross(const struct request *r, struct operate_request *m)
 {
     return r->op == REQUEST_OPERATE && !r->order.crosses &&
+           !request_is_unclaimed(r) &&
            round_supports(&(struct operation){.op = r->operation}) &&
            operate_request_parse(buf_slice(&r->payload), m) == STATUS_OK &&
            round_supports(&m->operation) &&

@@ -6,6 +6,7 @@
 #include "client/engine/across.h"
 #include "client/engine/detail.h"
 #include "client/engine/engine.h"
+#include "client/engine/once.h"
 #include "client/engine/outcome/reporter.h"
 #include "client/engine/retry.h"
 #include "client/stream/flow.h"
@@ -257,11 +258,14 @@ static bool is_early(struct coat_client *c, const struct request *r)
     return w;
 }
 
+/* A group has a second identity for writes with an ID. Their time is short, and
+ * another write that was given up would prolong it (identity.h). */
 struct identity *engine_identity(struct coat_client *c, const struct request *r)
 {
     return r->by ? r->by
                  : identities_of(&c->identities,
-                                 c->routes.map->owner[engine_slot(c, r)]);
+                                 2 * c->routes.map->owner[engine_slot(c, r)] +
+                                     !!r->once);
 }
 
 bool engine_is_chained(const struct request *r)
@@ -332,6 +336,8 @@ void engine_dispatch(struct coat_client *c, struct request *r)
     }
     if (primary_holds(c, r))
         return;
+    if (r->once == ONCE_STAGE_DIRECT)
+        once_plan(c, r);
     across_plan(c, r);
     group = engine_group_of(c, r);
     if (c->routes.leader[group])
@@ -466,6 +472,11 @@ void engine_finish(struct coat_client *c, struct request *r,
         c->outstanding--;
         c->bytes -= r->payload.size;
     }
+    if (r->once == ONCE_STAGE_CLAIM && status == STATUS_UNKNOWN) {
+        reply.status = COAT_UNAVAILABLE;
+        reply.detail = "not executed: the write's ID could not be recorded";
+    }
+    c->is_repeated = o->repeated;
     c->counters.replies++;
     request_give(&c->pool, r);
     if (on_reply)
@@ -605,6 +616,7 @@ static bool mistimed(struct coat_client *c, struct request *r,
                      const struct outcome *o)
 {
     if (!r->by || r->order.doubtful ||
+        (r->once && instant_reached(engine_now(c), r->session.until)) ||
         r->attempts >= c->settings.attempts_max ||
         !identity_mistimed(&r->session, o->status, o->clock))
         return false;
@@ -656,6 +668,7 @@ static bool take_hint(struct coat_client *c, const struct link *l,
  * The reply to a void can look like an answer, so voids come first. */
 static engine_reaction *const reactions[] = {
     settle_void_won,    /* not executed: it starts over with a new ID */
+    once_advances,      /* its ID is of another group: it is claimed first */
     across_escalates,   /* its keys span groups: it goes to the coordinator */
     settle_void_denied, /* the user lacks rights: a modest void follows */
     seeks_fresher,      /* a stale read leaves a replica that is behind */

@@ -8,6 +8,7 @@
  * map_fetch.c  asks for the cluster map, keeps the nodes' peers up to date
  * engine.c     where a request goes next, and how it ends
  * across.c     which requests go to the coordinator
+ * once.c       writes with their caller's ID
  * settle.c     what was given up is decided before a later write goes out
  * fail_fast.c  ends what nobody is left to answer
  * leave.c      groups need not remember a client that has ended
@@ -38,8 +39,10 @@
 #include "client/options.h"
 #include "proto/base/crc.h"
 #include "proto/base/rng.h"
+#include "proto/codec/codec.h"
 #include "proto/given_up.h"
 #include "proto/identity.h"
+#include "proto/op/guard.h"
 #include "rpc/calls.h"
 #include "rpc/dialer.h"
 
@@ -165,6 +168,8 @@ struct coat_client {
     void *open_user;
     void (*on_served)(void *user, uint32_t group, duration took); /* likewise */
     instant extended_until; /* embedded_client_extend() */
+    struct once once;       /* embedded_client_once(); zero: none */
+    bool is_repeated;       /* embedded_reply_is_repeated() */
     struct tls_hub *tls; /* NULL: plain */
     struct tls_renewal renewal;
     struct rng rng;
@@ -186,7 +191,7 @@ struct coat_client {
     struct request_pool pool;
     struct identities identities;
     struct given_ups given_ups;
-    struct buf void_payload; /* of settle_void_of() */
+    struct buf void_payload; /* of settle_void_of(), once_claim_of() */
     struct request_list ready, unrouted, parked, delayed;
     struct request_list readers; /* PARKED, too: reads behind a write */
     uint64_t turns;       /* requests sent */
@@ -234,6 +239,7 @@ struct outcome {
     struct slice detail;
     bool has_value;
     uint64_t argument, expire_at, clock;
+    bool repeated;
 };
 
 static inline instant engine_now(const struct coat_client *c)
@@ -401,6 +407,8 @@ bool settle_first(struct coat_client *c, struct request *r);
 /* A REQUEST_VOID ended. */
 void settle_ended(struct coat_client *c, struct request *r,
                   const struct outcome *o);
+/* Decodes the payload of a write that has a session. */
+struct operate_request settle_decoded(const struct request *r);
 /* What is sent in the place of the write `r`, which has been stamped, when its
  * order wants a void. Borrowed until the next call. */
 struct slice settle_void_of(struct coat_client *c, const struct request *r);

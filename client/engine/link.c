@@ -5,6 +5,7 @@
 
 #include "client/engine/detail.h"
 #include "client/engine/engine.h"
+#include "client/engine/once.h"
 #include "client/engine/outcome/reporter.h"
 #include "client/stream/watch.h"
 #include "proto/call/takes.h"
@@ -66,6 +67,8 @@ static void stamp(struct coat_client *c, struct request *r, instant now,
         identity_unpin(&r->pin);
         r->by = engine_identity(c, r);
         identity_add(r->by, &r->session);
+        if (r->once)
+            r->session.until = instant_add(r->began, MS(ONCE_ATTEMPT_MS));
     }
     identity_stamp(r->by, &r->session, &r->payload, now, remaining);
 }
@@ -95,7 +98,8 @@ static bool link_send(struct link *l, struct request *r)
         parts[n++] = relay_header(relay, RELAY_TO_LEADER, types[r->op]);
     parts[n++] = r->order.doubtful && order_wants_void(&r->order)
                      ? settle_void_of(c, r)
-                     : buf_slice(&r->payload);
+                 : r->once == ONCE_STAGE_CLAIM ? once_claim_of(c, r)
+                                               : buf_slice(&r->payload);
     if (engine_is_chained(r))
         parts[n++] =
             operate_request_after(engine_after(r), !r->order.doubtful, after);
@@ -191,7 +195,7 @@ static bool read_reply(const struct frame_header *header, struct slice payload,
             operate.reply.status, operate.reply.value, operate.reply.version,
             operate.hint, operate.detail, operate.reply.has_value,
             operate.reply.argument, operate.reply.expire_at,
-            operate.reply.clock};
+            operate.reply.clock, operate.reply.repeated};
         return true;
     case MESSAGE_SCAN_REPLY:
         if (scan_reply_decode(payload, &scan))

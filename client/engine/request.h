@@ -46,6 +46,14 @@ enum request_place {
     REQUEST_SENT,
 };
 
+/* How far a write with its caller's ID has come: once.h. */
+enum once_stage {
+    ONCE_STAGE_NONE,
+    ONCE_STAGE_DIRECT,
+    ONCE_STAGE_CLAIM,
+    ONCE_STAGE_BESIDE,
+};
+
 struct request {
     struct request *next, *prev;
     struct request_list *list; /* the one it is in */
@@ -53,6 +61,7 @@ struct request {
     enum request_place place;
     enum consistency consistency;
     enum op operation; /* of OPERATE */
+    enum once_stage once;
     uint16_t slot;
     uint32_t group;    /* of SCAN, WATCH; 0: whose the slot is */
     uint32_t leader;   /* the last one known when it was routed; a node id */
@@ -106,6 +115,12 @@ static inline bool request_is_write(const struct request *r)
 {
     return r->op == REQUEST_SET || r->op == REQUEST_DELETE ||
            (r->op == REQUEST_OPERATE && operation_is_write(r->operation));
+}
+
+/* Has it an ID that it may still have to claim? */
+static inline bool request_is_unclaimed(const struct request *r)
+{
+    return r->once == ONCE_STAGE_DIRECT || r->once == ONCE_STAGE_CLAIM;
 }
 
 /* A get that sees what the client has written before it. */

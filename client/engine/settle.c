@@ -18,7 +18,7 @@ void settle_gave_up(struct coat_client *c, const struct request *r)
     struct operate_request m;
 
     identity_gave_up(r->by, &r->session);
-    if (c->closing ||
+    if (c->closing || r->once == ONCE_STAGE_CLAIM ||
         operate_request_parse(buf_slice(&r->payload), &m) != STATUS_OK)
         return;
     given_up_add_operation(&c->given_ups, r->by, &r->session, &m.operation,
@@ -176,7 +176,7 @@ void settle_ended(struct coat_client *c, struct request *r,
 
 /* ---- voids of writes that go on ---- */
 
-static struct operate_request decoded(const struct request *r)
+struct operate_request settle_decoded(const struct request *r)
 {
     struct operate_request m;
 
@@ -188,7 +188,7 @@ static struct operate_request decoded(const struct request *r)
 
 struct slice settle_void_of(struct coat_client *c, const struct request *r)
 {
-    struct operate_request m = decoded(r);
+    struct operate_request m = settle_decoded(r);
     struct buf room = {0};
 
     m.operation = r->modest ? given_up_modest_of(&m.operation, r->by, &room)
@@ -209,7 +209,7 @@ bool settle_void_won(struct coat_client *c, struct request *r,
 
     if (!r->order.voided)
         return false;
-    m = decoded(r);
+    m = settle_decoded(r);
     /* One of the first kind may have come through before rights changed. */
     if (!given_up_void_won(&m.operation, &reply) &&
         !(r->modest && given_up_modest_won(&m.operation, r->by, &reply)))
@@ -226,7 +226,7 @@ bool settle_void_denied(struct coat_client *c, struct request *r,
 
     if (!r->order.voided || o->status != STATUS_DENIED || r->modest)
         return false;
-    m = decoded(r);
+    m = settle_decoded(r);
     r->modest = given_up_has_modest(&m.operation);
     r->attempts -= r->modest; /* that void was none of its own */
     if (r->modest)

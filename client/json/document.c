@@ -46,6 +46,7 @@ struct operation document_encode(const struct document_request *d,
     o.flags = flags_of(d);
     o.expire = d->with.ttl;
     o.if_version = d->with.if_version;
+    o.fence = d->with.fence;
     return o;
 }
 

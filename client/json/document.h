@@ -13,8 +13,8 @@ struct document_request {
     struct slice key, value;
     struct slice path; /* empty: the whole document */
     unsigned indent;   /* spaces per level; 0: compact */
-    /* The conditions of proto/call/call_flags.h, `ttl` and KEEP_TTL. By
-     * default, only a SET without a path resets the expiry. */
+    /* The conditions of proto/call/call_flags.h, a fence, `ttl` and KEEP_TTL.
+     * By default, only a SET without a path resets the expiry. */
     struct coat_write with;
 };
 

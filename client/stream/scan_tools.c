@@ -88,6 +88,7 @@ struct deleting {
     struct coat_client *client;
     struct coat_scan *scan; /* NULL: it has ended */
     bool dry_run;
+    struct coat_write with;
     unsigned under_way;
     struct buf held;        /* a key that found no room */
     uint64_t count;
@@ -144,8 +145,8 @@ static void on_deleted(const struct coat_reply *reply, void *user)
 static void delete_one(struct deleting *d, struct slice key)
 {
     enum coat_status rv =
-        coat_delete(d->client, COAT_BYTES(key.data, key.size), NULL,
-                    on_deleted, d);
+        coat_delete_with(d->client, COAT_BYTES(key.data, key.size), &d->with,
+                         NULL, on_deleted, d);
 
     if (rv == COAT_BUSY && d->under_way) {
         buf_append(&d->held, key.data, key.size);
@@ -184,8 +185,9 @@ static void on_scanned(enum coat_status status, const char *detail, void *user)
 
 enum coat_status embedded_delete_range(struct coat_client *client,
                                        const struct coat_scan_options *options,
-                                       bool dry_run, coat_on_count *on_count,
-                                       void *user, struct deleting **out)
+                                       bool dry_run, uint64_t fence,
+                                       coat_on_count *on_count, void *user,
+                                       struct deleting **out)
 {
     struct coat_scan_options o = copy_of(options);
     struct deleting *d;
@@ -209,6 +211,8 @@ enum coat_status embedded_delete_range(struct coat_client *client,
     }
     d->client = client;
     d->dry_run = dry_run;
+    d->with = (struct coat_write){.flags = fence ? COAT_IF_FENCE : 0,
+                                  .fence = fence};
     d->on_count = on_count;
     d->user = user;
     d->scan->on_entry = on_entry_to_delete;
@@ -231,7 +235,8 @@ enum coat_status coat_delete_range(struct coat_client *client,
 {
     struct deleting *d;
 
-    return embedded_delete_range(client, options, dry_run, on_count, user, &d);
+    return embedded_delete_range(client, options, dry_run, 0, on_count, user,
+                                 &d);
 }
 
 /* ---- waiting ---- */

@@ -247,7 +247,7 @@ static const struct {
     {STATUS_OVERFLOW, 409},        {STATUS_COMPACTED, 410},
     {STATUS_NOT_MET, 412},         {STATUS_QUOTA, 507},
     {STATUS_DISK_FULL, 507},       {STATUS_BUSY, 429},
-    {STATUS_FENCED, 409},
+    {STATUS_FENCED, 409},          {STATUS_REUSED, 422},
 };
 
 unsigned exchange_code_of(enum status st)
@@ -261,9 +261,18 @@ unsigned exchange_code_of(enum status st)
     return code;
 }
 
+#define REUSED_TEXT                                                            \
+    "this attempt was not executed: its Idempotency-Key was used for a "       \
+    "different request"
+
 void exchange_fail(struct exchange *x, enum status st, const char *message)
 {
-    exchange_error(x, exchange_code_of(st), status_name(st),
+    if (st == STATUS_REUSED)
+        message = x->route->kind == ROUTE_REDIS ? "ERR " REUSED_TEXT
+                                                : REUSED_TEXT;
+    exchange_error(x, exchange_code_of(st),
+                   st == STATUS_REUSED ? "IDEMPOTENCY_KEY_REUSED"
+                                       : status_name(st),
                    message ? message : status_text(st),
                    status_retry(st) == RETRY_UNSAFE && x->method != HTTP_GET);
 }

@@ -63,7 +63,7 @@ coat_unit_tests(
   engine/engine engine/fail_fast engine/leave engine/link engine/link_silence
   engine/map_fetch engine/order engine/request engine/retry engine/routes
   engine/failover engine/fallback engine/settle engine/sleep
-  engine/outages engine/batch/atomic_batch
+  engine/once engine/outages engine/batch/atomic_batch
   engine/outcome/reporter engine/primary/primary
   engine/timing/catch_up engine/timing/pacer
   stream/cursor stream/flow stream/listing stream/merge

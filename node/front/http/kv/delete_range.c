@@ -133,7 +133,7 @@ static void start(struct exchange *x, const struct http_request *r,
     o.end = kv_bytes(q->text[KV_END]);
     o.timeout = (unsigned)q->number[KV_TIMEOUT_MS];
     o.page_bytes = PAGE_BYTES;
-    st = embedded_delete_range(client->library, &o, d->dry_run, on_end, d,
+    st = embedded_delete_range(client->library, &o, d->dry_run, 0, on_end, d,
                                &d->deleting);
     if (st)
         on_end(st, 0, coat_client_refusal(client->library), d);

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "client/json/document.h"
-#include "node/front/http/idempotency.h"
+#include "node/front/http/claim.h"
 #include "node/front/http/kv/format.h"
 #include "node/front/traffic.h"
 #include "proto/op/keyed_session.h"

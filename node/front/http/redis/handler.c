@@ -10,6 +10,7 @@
 #include <sys/queue.h>
 
 #include "node/core/budget.h"
+#include "node/front/http/claim.h"
 #include "node/front/http/idempotency.h"
 #include "node/front/http/redis/request.h"
 #include "node/front/redis/admin/gateway.h"
