@@ -40,8 +40,9 @@ struct operation given_up_void_for(const struct given_up *e)
 static unsigned place_of_void(const struct operation *o)
 {
     const uint32_t conditions =
-        (TAKES_IF & ~OPERATION_IF_FENCE) | OPERATION_EXPIRE_NX |
-        OPERATION_EXPIRE_XX | OPERATION_EXPIRE_GT | OPERATION_EXPIRE_LT;
+        (TAKES_IF & ~(OPERATION_IF_FENCE | OPERATION_ONCE)) |
+        OPERATION_EXPIRE_NX | OPERATION_EXPIRE_XX | OPERATION_EXPIRE_GT |
+        OPERATION_EXPIRE_LT;
     const struct operation last = given_up_void(o->key);
     struct transaction t;
     unsigned n;

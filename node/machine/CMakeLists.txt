@@ -35,7 +35,7 @@ add_library(coat_machine STATIC
   state/expiry.c state/keyspaces.c state/locks.c state/parts.c state/reclaim.c
   state/sessions.c state/sessions_import.c state/sessions_index.c
   state/due_filter.c state/tree_owner.c state/written.c
-  ops/no_change.c ops/machine_stage.c
+  ops/machine_once.c state/guard_record.c ops/no_change.c ops/machine_stage.c
   txn/deferred.c txn/split_pages.c txn/transfer.c types/assign_pages.c
   txn/lock_read.c txn/predict.c txn/remote_peek.c txn/remote_time.c
   txn/remote.c txn/split.c txn/transact.c txn/txn_run.c

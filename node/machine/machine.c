@@ -2,6 +2,7 @@
 #include "node/machine/history/history.h"
 #include "node/machine/machine_state.h"
 #include "node/machine/ops/machine_assemble.h"
+#include "node/machine/ops/machine_once.h"
 #include "node/machine/standby/read_only.h"
 #include "proto/base/planted.h"
 
@@ -120,6 +121,7 @@ struct operation_reply machine_reply(const struct machine_step *s,
     return (struct operation_reply){
         .status = r->status,
         .has_value = r->value.where != PIECE_NONE,
+        .repeated = r->repeated,
         .value = machine_bytes(s, r->value),
         .version = r->version,
         .expire_at = r->expire_at,
@@ -490,13 +492,16 @@ void machine_run(struct doing *d, const struct operation *o, struct result *r)
         if (r->status == STATUS_OK && d->m->locks.n &&
             row->need != machine_call_need)
             r->status = machine_may_use(d, o->key, o->key);
-        if (r->status == STATUS_OK)
-            r->status = machine_fence(d, o);
-        if (r->status != STATUS_OK)
+        if (r->status != STATUS_OK ||
+            (o->flags & OPERATION_ONCE && !machine_once_first(d, o, r)))
             return;
+        r->status = machine_fence(d, o);
     }
-    row->run(d, o, r);
+    if (r->status == STATUS_OK)
+        row->run(d, o, r);
     r->clock = d->s->clock_ms;
+    if (o->flags & OPERATION_ONCE && row->scope == OF_KEY)
+        machine_once_keep(d, o, r);
 }
 
 static void apply_command(struct machine *m, struct machine_step *s,
@@ -572,6 +577,7 @@ static void begin_entry(const struct machine *m, struct machine_step *s,
     s->index = index;
     s->entry_set = counted(s);
     s->entry_out = s->out.size;
+    s->entry_once = 0;
     s->executed = s->next_clock_ms = s->spare = 0;
     s->assembly.needed = s->assembly.listed = s->assembly.agreed = 0;
     if (s->calling)

@@ -226,6 +226,7 @@ struct machine_step {
     struct write_set images;   /* scratch for images_record() */
     uint8_t content;           /* enum change_content, in all keyspaces */
     size_t entry_set, entry_out; /* bytes of `set` and `out` before it */
+    size_t entry_once;         /* bytes of replies that it kept under IDs */
     size_t uncounted;          /* bytes of `set` that are no part of its room */
     struct saved_row *saved;
     unsigned n_saved, cap_saved;

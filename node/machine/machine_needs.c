@@ -18,7 +18,8 @@ static const uint32_t header = LAYOUT_VALUE_HEADER_BYTES;
 
 bool machine_blind(const struct operation *o, uint64_t clock_ms)
 {
-    const uint32_t free_flags = OPERATION_TTL | OPERATION_DEADLINE;
+    const uint32_t free_flags =
+        OPERATION_TTL | OPERATION_DEADLINE | OPERATION_ONCE;
 
     return o->op == OP_SET && !(o->flags & ~free_flags) &&
            !machine_due(o, clock_ms);

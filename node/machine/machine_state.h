@@ -144,8 +144,16 @@ static inline bool machine_whole(const struct operation *o)
 /* Do all conditions hold, but the fence? OK, NOT_MET, BUSY (cut off). */
 enum status machine_conditions(const struct operation *o,
                                const struct current *c);
-/* Present the operation's fence, if it has one: OK or FENCED. */
+/* Returns the guard record of a key or an ID, which was named. */
+const struct view_state *machine_guard(struct doing *d, struct slice name);
+/* Writes one, named or not. Gives the place of its bytes, as machine_put(). */
+uint8_t *machine_guard_put(struct doing *d, struct slice name,
+                           uint64_t deadline, size_t size);
+/* Present the operation's fence, if it has one: OK or FENCED. A CALL presents
+ * it for all keys that it may write, or for none, and can also end as
+ * machine_may_use(). */
 enum status machine_fence(struct doing *d, const struct operation *o);
+/* Names the guard records of an operation: its fences and its ID. */
 void machine_fence_need(struct machine_step *s, uint32_t keyspace,
                         const struct operation *o);
 

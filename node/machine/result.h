@@ -35,6 +35,7 @@ struct result {
     uint64_t argument;
     struct piece messages; /* of an EXEC that was executed just now, as struct
                               take has them */
+    bool repeated; /* it comes from a guard record */
     bool open; /* no first result: sent again it may end otherwise */
 };
 

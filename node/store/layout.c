@@ -85,9 +85,10 @@ enum status layout_fence_parse(struct slice value, struct layout_fence *out)
 {
     if (value.size < LAYOUT_FENCE_BYTES)
         return STATUS_CORRUPT;
-    if (value.data[0] != LAYOUT_FENCE_FORMAT)
+    if (!value.data[0] || value.data[0] > LAYOUT_ONCE_FORMAT)
         return STATUS_WRONG_VERSION;
-    if (value.size != LAYOUT_FENCE_BYTES)
+    if (value.data[0] == LAYOUT_FENCE_FORMAT &&
+        value.size != LAYOUT_FENCE_BYTES)
         return STATUS_CORRUPT;
     out->fence = get_u64(value.data + 8);
     out->drop_after_ms = get_u64(value.data + 16);

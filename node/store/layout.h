@@ -11,7 +11,8 @@
  *                                  group; proto/auth/access.h)
  *   'c' pass:u32be storekey        that record changed while its slot moves
  *   'd' keyspace:u32be userkey     a user's record, in the user's key order
- *   'f' keyspace:u32be userkey     the highest fencing token presented
+ *   'f' keyspace:u32be userkey     the highest fencing token presented, or the
+ *                                  reply under an ID (proto/op/guard.h)
  *   'e'                            which epoch of the map the group's members
  *                                  follow (at most one)
  *   'h'                            until when changes are listed with what was
@@ -363,9 +364,10 @@ size_t layout_collection_write(uint8_t *at, const struct layout_collection *c);
 
 /* ---- fences ---- */
 
-enum { LAYOUT_FENCE_FORMAT = 1, LAYOUT_FENCE_BYTES = 24 };
+enum { LAYOUT_FENCE_FORMAT = 1, LAYOUT_ONCE_FORMAT, LAYOUT_FENCE_BYTES = 24 };
 
-/* u8 format | 7 x 0 | u64 fence | u64 drop after. */
+/* u8 format | 7 x 0 | u64 fence | u64 drop after. The record of an ID (level
+ * 11) has the fence 0, and then: fingerprint [16] | an operation_reply. */
 struct layout_fence {
     uint64_t fence;         /* the highest token presented for the key */
     uint64_t drop_after_ms; /* on the group clock; indexed as a deadline */
@@ -373,7 +375,8 @@ struct layout_fence {
 
 /* Write LAYOUT_FENCE_BYTES to `at`. */
 void layout_fence_write(uint8_t *at, const struct layout_fence *f);
-/* STATUS_CORRUPT, STATUS_WRONG_VERSION */
+/* Of either format; LAYOUT_FENCE_BYTES of it are enough.
+ * STATUS_CORRUPT, STATUS_WRONG_VERSION */
 enum status layout_fence_parse(struct slice value, struct layout_fence *out);
 
 /* ---- the group record ---- */

@@ -6,6 +6,7 @@
 #include "proto/call/function.h"
 #include "proto/op/flushdb.h"
 #include "proto/op/keyspace.h"
+#include "proto/op/guard.h"
 #include "proto/op/scan.h"
 #include "proto/op/watch.h"
 
@@ -50,7 +51,8 @@ static const char *equivalent(const struct operation *o)
         return o->argument == 1 ? "incr" : "incrby";
     if (o->op == OP_EXPIRE && o->flags & OPERATION_PERSIST)
         return "persist";
-    return o->op < OP_NEXT && !is_void(o) ? names[o->op] : NULL;
+    return o->op < OP_NEXT && !is_void(o) && !once_is_claim(o) ? names[o->op]
+                                                               : NULL;
 }
 
 static const char *for_key(const struct holder *h, const struct operation *o)

@@ -9,6 +9,7 @@
 #include "proto/call/key_event.h"
 #include "proto/map/map_change.h"
 #include "proto/op/await.h"
+#include "proto/op/guard.h"
 #include "proto/op/scan.h"
 #include "proto/op/watch.h"
 
@@ -346,6 +347,8 @@ enum lack rights_lack_for(const struct holder *h, uint64_t keyspace,
                    ? rights_lack(h, RIGHT_OPERATE)
                    : rights_lack_for_scripts(h);
     case OP_DELETE: /* with ANY_GROUP, a no-op that touches no key */
+        if (once_is_claim(o)) /* likewise; its sender is a frontend */
+            return LACK_NOTHING;
         return o->flags & OPERATION_ANY_GROUP ? rights_lack_for_scripts(h)
                                               : for_keys(h, keyspace, o);
     case OP_SCAN:

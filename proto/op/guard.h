@@ -99,4 +99,13 @@ static inline bool guard_is_step(const struct operation *step)
            step->flags & (OPERATION_ONCE | OPERATION_IF_FENCE);
 }
 
+/* Returns the flags IF_FENCE and ONCE of `o` and its steps. */
+uint32_t operation_guards(const struct operation *o);
+
+/* `o` has passed operation_check(). */
+static inline bool once_is_claim(const struct operation *o)
+{
+    return once_of(o) && once_of(o)->flags & ONCE_CLAIM;
+}
+
 #endif

@@ -13,13 +13,17 @@
 #include "proto/call/calls.h"
 #include "proto/call/eval.h"
 #include "proto/call/exec.h"
+#include "proto/levels.h"
 #include "proto/map/map_change.h"
 #include "proto/op/await.h"
+#include "proto/op/guard.h"
 #include "proto/op/keyspace.h"
 #include "proto/op/operation_limit.h"
 #include "proto/op/round.h"
 #include "proto/op/snapshot.h"
 #include "proto/standby/standby.h"
+
+enum { GUARDS = OPERATION_IF_FENCE | OPERATION_ONCE };
 
 static bool several(uint32_t flags)
 {
@@ -38,6 +42,11 @@ static const char *check_conditions(const struct operation *o)
         return "the conditions can never be true together";
     if (f & OPERATION_IF_FENCE && !o->fence)
         return "a fencing token must not be 0";
+    if (f & OPERATION_ONCE && (!once_of(o) || f & OPERATION_IF_VALUE))
+        return "a malformed ID, or one with a condition on the value";
+    if (f & OPERATION_ONCE && once_of(o)->flags & ONCE_CLAIM &&
+        (o->op != OP_DELETE || !slice_equal(o->key, once_name(once_of(o)))))
+        return "a claim must be a delete of its record's name";
     return NULL;
 }
 
@@ -97,6 +106,12 @@ static enum status check_one(const struct operation *o, const char **why)
     if (o->value.size > operation_value_max(o) ||
         o->if_value.size > operation_value_max(o) - o->value.size)
         return STATUS_VALUE_TOO_LARGE;
+    if (o->op == OP_CALL && o->flags & GUARDS) {
+        struct operation plain = *o;
+
+        plain.flags &= ~(uint32_t)GUARDS;
+        return call_check(&plain, why);
+    }
     if (kind->traits & KIND_TARGET)
         st = check_key(o->value, why);
     return st == STATUS_OK && kind->rules ? kind->rules(o, why) : st;
@@ -296,7 +311,8 @@ static bool exec_fits(const struct operation *o, struct value_limit limit)
 
 bool operation_fits_limit(const struct operation *o, struct value_limit limit)
 {
-    const size_t size = o->value.size + o->if_value.size;
+    const size_t size =
+        o->value.size + (o->flags & OPERATION_ONCE ? 0 : o->if_value.size);
 
     if (o->op == OP_SET_RANGE &&
         o->argument + o->value.size > value_limit_bytes(limit))
@@ -329,8 +345,8 @@ static enum status check_inside(const struct operation *o, const char **why)
     if (st == STATUS_OK && !operation_fits_limit(o, (struct value_limit){0}))
         return STATUS_VALUE_TOO_LARGE;
     if (st == STATUS_OK &&
-        o->flags & (OPERATION_IF_FENCE | OPERATION_STALE |
-                    OPERATION_ANY_GROUP | OPERATION_ABSENCE)) {
+        o->flags & (GUARDS | OPERATION_STALE | OPERATION_ANY_GROUP |
+                    OPERATION_ABSENCE)) {
         *why = "a fence or a stale read is not allowed in a transaction";
         return STATUS_INVALID;
     }
@@ -458,10 +474,27 @@ enum status operation_check(const struct operation *o, const char **why)
     return st;
 }
 
+uint32_t operation_guards(const struct operation *o)
+{
+    uint32_t flags = o->flags;
+    struct operation step;
+    struct eval e;
+
+    if (o->op == OP_EVAL && (uint8_t)o->argument == EVAL_MULTI &&
+        eval_decode(o, &e) == STATUS_OK)
+        for (struct reader r = reader_of(e.steps);
+             operation_decode(&r, &step) == STATUS_OK;)
+            flags |= step.flags;
+    return flags & GUARDS;
+}
+
 unsigned operation_level(const struct operation *o)
 {
     struct exec e;
 
+    if (operation_guards(o) &
+        (o->op == OP_EVAL || o->op == OP_CALL ? GUARDS : OPERATION_ONCE))
+        return LEVEL_OF_GUARDS;
     return o->op == OP_EXEC && exec_decode(o->value, &e) == STATUS_OK &&
                    e.flags & EXEC_LEVEL_11
                ? SINCE_11

@@ -62,8 +62,8 @@
  *   segment  u16 place of its transaction | u32 size | operations
  *
  * The operations of a COMMIT are calls (calls.h), GETs that only present a
- * fence, a mark or a step (below), and flushes (flushdb.h). Pure; decoders
- * check bounds. */
+ * fence, keep a reply (guard.h), or give a mark or a step (below), and flushes
+ * (flushdb.h). Pure; decoders check bounds. */
 #ifndef PROTO_OP_ROUND_H
 #define PROTO_OP_ROUND_H
 
@@ -294,8 +294,8 @@ struct version_mark {
 enum {
     VERSION_MARK_TAG = 0x7fff, /* top bits that no version reaches */
     RECEIPT_KEY_BYTES = 15,
-    /* A receipt outlasts every session of its round. */
-    RECEIPT_MS = SESSION_AHEAD_MAX_MS + 2 * GROUP_SKEW_MAX_MS,
+    /* A receipt outlasts every session and guard record of its round. */
+    RECEIPT_MS = SESSION_AHEAD_MAX_MS + 30000 + 2 * GROUP_SKEW_MAX_MS,
 };
 
 static inline bool version_is_mark(uint64_t version)

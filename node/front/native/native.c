@@ -25,6 +25,7 @@
 #include "proto/base/log.h"
 #include "proto/codec/codec.h"
 #include "proto/op/flushdb.h"
+#include "proto/op/guard.h"
 #include "proto/op/operation_limit.h"
 #include "rpc/conn_backlog.h"
 #include "rpc/listener.h"
@@ -139,6 +140,11 @@ static enum status submit(struct client *c, const struct frame_header *h,
 
     if (call_plan_is_request(&q->operation))
         return send_plan(c, q, why);
+    /* A record's name stands for a user, and only a frontend vouches for it. */
+    if (!c->in_process && operation_guards(&q->operation) & OPERATION_ONCE) {
+        *why = "an ID can be sent only over HTTP or the Redis port";
+        return STATUS_INVALID;
+    }
     q->deadline = deadline_of(h, now);
     q->expires = !c->pass.inherited; /* another frontend would ask again */
     if (q->operation.op == OP_AWAIT)

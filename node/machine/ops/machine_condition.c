@@ -3,7 +3,9 @@
  * A fence's record (layout.h) remembers the highest token presented for a
  * key, for a day after its last use; then it is swept like an expired key. */
 #include "node/machine/machine_state.h"
+#include "node/machine/state/guard_record.h"
 #include "proto/base/planted.h"
+#include "proto/call/calls.h"
 
 #include <assert.h>
 
@@ -41,57 +43,133 @@ static struct slice fence_key(struct machine_step *s, uint32_t keyspace,
     return buf_slice(&s->key);
 }
 
-void machine_fence_need(struct machine_step *s, uint32_t keyspace,
-                        const struct operation *o)
+const struct view_state *machine_guard(struct doing *d, struct slice name)
 {
-    if (o->flags & OPERATION_IF_FENCE)
-        view_need(&s->view, fence_key(s, keyspace, o->key),
+    const struct view_row *row =
+        view_find(&d->s->view, fence_key(d->s, d->keyspace, name));
+
+    assert(row);
+    return &row->now;
+}
+
+uint8_t *machine_guard_put(struct doing *d, struct slice name,
+                           uint64_t deadline, size_t size)
+{
+    struct machine_step *s = d->s;
+    struct view_row *row;
+    uint8_t *at;
+
+    machine_due_add(d, LAYOUT_FENCE, name, deadline);
+    at = write_set_put_reserve(&s->set, fence_key(s, d->keyspace, name), size);
+    row = view_find(&s->view, buf_slice(&s->key));
+    if (!row)
+        return at;
+    machine_touch(s, row);
+    row->now = (struct view_state){
+        .present = true, .size = (uint32_t)size,
+        .record = {.where = PIECE_SET, .size = (uint32_t)size,
+                   .offset = s->set.records.size - size}};
+    return at;
+}
+
+/* An operation's token, on its way through the keys. */
+struct fencing {
+    struct doing *d;
+    const struct operation *o;
+    enum status status;
+    void (*visit)(struct fencing *x, struct slice key, bool written);
+    struct call_words w;
+};
+
+static bool visit_word(void *arg, uint32_t place, unsigned use)
+{
+    struct fencing *x = arg;
+
+    x->visit(x, x->w.words[place], use & USE_WRITE);
+    return true;
+}
+
+static void visit_keys(struct fencing *x, typeof(x->visit) visit)
+{
+    struct buf room = {0};
+
+    x->visit = visit;
+    if (x->o->op != OP_CALL)
+        visit(x, x->o->key, true);
+    else if (call_decode(x->o, &room, &x->w) == STATUS_OK)
+        call_keys(&x->w, visit_word, x);
+    buf_release(&room);
+}
+
+static void need(struct fencing *x, struct slice key, bool written)
+{
+    if (written)
+        view_need(&x->d->s->view, fence_key(x->d->s, x->d->keyspace, key),
                   LAYOUT_FENCE_BYTES);
 }
 
-static void fence_store(struct doing *d, struct view_row *row,
-                        struct slice key, const struct layout_fence *f)
+void machine_fence_need(struct machine_step *s, uint32_t keyspace,
+                        const struct operation *o)
 {
-    struct machine_step *s = d->s;
+    if (once_of(o))
+        view_need(&s->view, fence_key(s, keyspace, once_name(once_of(o))),
+                  VIEW_WHOLE);
+    if (o->flags & OPERATION_IF_FENCE)
+        visit_keys(&(struct fencing){
+                       &(struct doing){.s = s, .keyspace = keyspace}, o},
+                   need);
+}
 
-    machine_due_add(d, LAYOUT_FENCE, key, f->drop_after_ms);
-    layout_fence_write(write_set_put_reserve(&s->set,
-                                             fence_key(s, d->keyspace, key),
-                                             LAYOUT_FENCE_BYTES),
-                       f);
-    machine_touch(s, row);
-    row->now = (struct view_state){
-        .present = true,
-        .size = LAYOUT_FENCE_BYTES,
-        .record = {.where = PIECE_SET,
-                   .size = LAYOUT_FENCE_BYTES,
-                   .offset = s->set.records.size - LAYOUT_FENCE_BYTES},
-    };
+static void check_group(struct fencing *x, struct slice key, bool)
+{
+    if (x->status == STATUS_OK)
+        x->status = machine_may_use(x->d, x->o->key, key);
+}
+
+static void check_token(struct fencing *x, struct slice key, bool written)
+{
+    const struct machine_step *s = x->d->s;
+
+    if (written &&
+        fence_refuses(machine_bytes(s, machine_guard(x->d, key)->record),
+                      x->o->fence, s->clock_ms))
+        x->status = STATUS_FENCED;
+}
+
+static void present(struct fencing *x, struct slice key, bool written)
+{
+    struct doing *d = x->d;
+    const uint64_t clock = d->s->clock_ms;
+    const struct view_state *now = written ? machine_guard(d, key) : NULL;
+    struct layout_fence f = {0};
+
+    if (!now || PLANTED(FENCE_FORGOTTEN))
+        return;
+    /* machine_fetched() has looked at those of the store. */
+    if (now->present &&
+        layout_fence_parse(machine_bytes(d->s, now->record), &f))
+        assert(!"a fence that was not checked");
+    if (x->o->fence == f.fence && f.drop_after_ms > clock + fence_renew_ms)
+        return; /* not each use is written down */
+    if (f.drop_after_ms)
+        machine_due_drop(d, LAYOUT_FENCE, key, f.drop_after_ms);
+    f = (struct layout_fence){x->o->fence, clock + fence_keep_ms};
+    layout_fence_write(
+        machine_guard_put(d, key, f.drop_after_ms, LAYOUT_FENCE_BYTES), &f);
 }
 
 enum status machine_fence(struct doing *d, const struct operation *o)
 {
-    uint64_t clock = d->s->clock_ms;
-    struct layout_fence f = {0};
-    struct view_row *row;
-
     if (!(o->flags & OPERATION_IF_FENCE))
         return STATUS_OK;
-    row = view_find(&d->s->view, fence_key(d->s, d->keyspace, o->key));
-    assert(row);
-    /* machine_fetched() has looked at those of the store. */
-    if (row->now.present &&
-        layout_fence_parse(machine_bytes(d->s, row->now.record), &f))
-        assert(!"a fence that was not checked");
-    if (machine_live(f.drop_after_ms, clock) && o->fence < f.fence)
-        return STATUS_FENCED;
-    if (PLANTED(FENCE_FORGOTTEN))
-        return STATUS_OK;
-    if (o->fence == f.fence && f.drop_after_ms > clock + fence_renew_ms)
-        return STATUS_OK; /* not each use is written down */
-    if (f.drop_after_ms)
-        machine_due_drop(d, LAYOUT_FENCE, o->key, f.drop_after_ms);
-    f = (struct layout_fence){o->fence, clock + fence_keep_ms};
-    fence_store(d, row, o->key, &f);
-    return STATUS_OK;
+
+    struct fencing x = {d, o};
+
+    if (o->op == OP_CALL) /* the others have been checked */
+        visit_keys(&x, check_group);
+    if (x.status == STATUS_OK)
+        visit_keys(&x, check_token);
+    if (x.status == STATUS_OK)
+        visit_keys(&x, present);
+    return x.status;
 }

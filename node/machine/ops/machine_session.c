@@ -21,6 +21,7 @@ static enum status recall(struct machine_step *s, struct slice bytes,
         .expire_at = m.expire_at,
         .clock = m.clock,
         .argument = m.argument,
+        .repeated = m.repeated,
     };
     if (!m.has_value)
         return STATUS_OK;

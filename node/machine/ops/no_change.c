@@ -17,8 +17,8 @@ bool no_change_is_possible(const struct operation *o)
 {
     if (o->op == OP_CALL)
         return !o->flags && o->value.size <= ARGUMENT_BYTES_MAX;
-    /* A fencing token is stored even if the write fails. */
-    return !(o->flags & OPERATION_IF_FENCE) &&
+    /* A fencing token or an ID is stored even if the write fails. */
+    return !(o->flags & (OPERATION_IF_FENCE | OPERATION_ONCE)) &&
            (o->op == OP_DELETE || o->op == OP_EXPIRE ||
             (o->op == OP_SET && o->flags & TAKES_IF));
 }

@@ -41,7 +41,7 @@ bool read_only_transaction(const struct operation *o)
     struct transaction t;
     struct operation inner;
 
-    if (o->flags & OPERATION_IF_FENCE ||
+    if (o->flags & (OPERATION_IF_FENCE | OPERATION_ONCE) ||
         transaction_decode(o->value, &t) != STATUS_OK)
         return false;
     for (unsigned i = 0; i < t.n_then + t.n_else; i++)
@@ -63,8 +63,9 @@ static bool call_reads(const struct doing *d, const struct operation *o)
 {
     const struct call_kind *kind = call_kind_of(o);
 
-    return kind && (!(kind->traits & CALL_WRITES) ||
-                    (kind->number == CALL_DEL && is_internal(d, o)));
+    return kind && !(o->flags & OPERATION_ONCE) &&
+           (!(kind->traits & CALL_WRITES) ||
+            (kind->number == CALL_DEL && is_internal(d, o)));
 }
 
 static bool exec_reads(const struct doing *d, const struct operation *o)

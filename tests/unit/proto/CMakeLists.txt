@@ -23,7 +23,7 @@ coat_unit_tests(
   map/map_recover map/map_zones map/recover map/slot_balance standby/standby
   merge/txn_merge op/key_filter
   op/await op/keyspace op/operation op/operation_check op/round op/scan
-  op/scan_cover op/value_type op/watch
+  op/guard op/scan_cover op/value_type op/watch
   rdb/bloom rdb/rdb rdb/rdb_io rdb/rdb_module
   LIBS coat_proto)
 coat_unit_tests(call/table/command_docs call/table/syntax

@@ -36,7 +36,7 @@ coat_unit_tests(
   redis/sentinel/names redis/sentinel/report redis/sentinel/view
   redis/sentinel/watcher redis/sentinel/assignments
   redis/feed/feed redis/feed/feed_order redis/feed/event_order
-  redis/tracking/key_table redis/tracking/prefixes
+  redis/tracking/key_table redis/tracking/prefixes once_id
   LIBS coat_front)
 coat_unit_tests(
   authorize logins

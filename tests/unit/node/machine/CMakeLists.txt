@@ -43,14 +43,14 @@ coat_unit_tests(
   command digest operations paged_string pause pause_threads read_hint
   scan_listing scan_run view
   move/copy_page move/move move/move_next
-  state/due_filter state/sessions_index state/written
+  state/due_filter state/guard_record state/sessions_index state/written
   LIBS coat_machine)
 coat_unit_tests(
   host/apply_host host/overlay host/page_prefetch removal types/string/string_value
   calls/piece calls/read_call collection/long_member
   ops/machine_sweep_fields types/dump/restore types/stream/stream_delete
   flat_record ops/machine_assemble history/images history/images_record
-  ops/machine_call ops/machine_evict ops/machine_round
+  ops/machine_call ops/machine_evict ops/machine_once ops/machine_round
   history/image_bits standby/replay_page
   transfer txn/deferred
   txn/large_operands
