@@ -85,7 +85,7 @@ add_library(coat_front STATIC
   front/native/relay.c front/native/relay_target.c front/native/replies.c
   front/native/status.c front/native/traffic.c front/native/resends.c
   front/native/translate.c front/native/watch.c
-  front/redis/coat/changes.c
+  front/redis/coat/changes.c front/redis/coat/library.c front/pool.c
   front/redis/commands/abandoned.c
   front/redis/across.c front/redis/commands/admission.c
   front/redis/reply/answer.c front/redis/reply/outage.c

@@ -67,6 +67,7 @@ _FOR_FRONTENDS = [
     "node/front/authorize.h", "node/front/backpressure.h", "node/front/doors.h",
     "node/front/health.h", "node/front/logins.h", "node/front/throttle.h",
     "node/front/limits/", "node/front/traffic.h", "node/front/block_args.h",
+    "node/front/pool.h",
 ]
 
 # Which of our headers a folder may include: longest matching key wins.
@@ -98,6 +99,10 @@ MAY_INCLUDE = {
                             "client/coatcheck.h", "client/json/document.h",
                             "client/lease.h", "client/stream/acquire.h",
                             "client/embedded.h"],
+    "node/front/pool.": ["proto/", "node/", "client/embedded.h"],
+    "node/front/redis/coat/": [*_FOR_FRONTENDS, "node/front/redis/",
+                               "node/front/once_id.h", "client/lease.h",
+                               "client/stream/acquire.h"],
     "node/store/": ["proto/", "node/store/"],
     "node/shell/": ["proto/", "rpc/", "raft/", "node/machine/", "node/core/",
                     "node/store/", "node/script/", "node/shell/"],
@@ -262,6 +267,9 @@ UNTESTED["client/stream/command.c"] = \
 UNTESTED |= {name: "see tests/sim/library/workloads/positions.c"
              for name in ("client/stream/position.c",
                           "node/core/request/read/page_position.c")}
+UNTESTED |= {name: "see tests/system/redis_api/test_redis_changes.py"
+             for name in ("node/front/pool.c",
+                          "node/front/redis/coat/library.c")}
 UNTESTED["proto/base/headroom.c"] = \
     "see tests/system/native_api/test_library.py"
 UNTESTED["rpc/net/descriptors.c"] = \

@@ -286,6 +286,8 @@ struct redis {
     LIST_HEAD(, notify_job) notify_jobs;
     TAILQ_HEAD(, redis_block) blocks; /* that have something to do: block.h */
     unsigned blocked;
+    struct pool *pool;      /* coat/library.h; NULL before first use */
+    struct followers *followers; /* coat/changes.c; likewise */
     struct reach reach;     /* feed/stranded.h */
     struct redis_shares *shares; /* admin/share.h; NULL before first use */
     struct tracking *tracking; /* NULL: no client has tracked yet */

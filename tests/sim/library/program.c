@@ -40,11 +40,13 @@ int read_virtual_clock(clockid_t clock, struct timespec *out)
 {
     uint64_t ms;
 
-    if (!library.running)
+    if (library.running)
+        ms = clock == CLOCK_REALTIME
+                 ? cluster_wall(&apps.trial->c, apps.trial->c.nodes)
+                 : sim_now(NULL).ms;
+    else if (clock == CLOCK_MONOTONIC ||
+             !(ms = host_clock_ms(clock == CLOCK_REALTIME)))
         return read_real_clock(clock, out);
-    ms = clock == CLOCK_REALTIME
-             ? cluster_wall(&apps.trial->c, apps.trial->c.nodes)
-             : sim_now(NULL).ms;
     *out = (struct timespec){(time_t)(ms / 1000), (long)(ms % 1000) * 1000000};
     return 0;
 }

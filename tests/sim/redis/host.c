@@ -23,11 +23,18 @@
 
 enum { TICK_MS = 100, CLIENT_PENDING_MAX = 48 << 20, FINISH_ROUNDS = 100 };
 
+/* The first byte of a message for the native frontend, beside the Redis one. */
+enum { FOR_NATIVE = 0xff };
+
 static struct sim_loop *current;
+/* If not 0, getrandom() repeats this, and leaves a seed's course as it is. */
+static uint64_t fixed_random;
 
 struct loop *host_enter(struct host *h)
 {
     current = h->sim;
+    if (h->sim) /* for the library's clients in a node */
+        uv_update_time(h->uv);
     return h->loop;
 }
 
@@ -56,8 +63,15 @@ uint64_t node_wall_ms(void)
 ssize_t getrandom(void *buffer, size_t length, unsigned flags UNUSED)
 {
     for (size_t i = 0; i < length; i++)
-        ((uint8_t *)buffer)[i] = (uint8_t)sim_random(current);
+        ((uint8_t *)buffer)[i] =
+            (uint8_t)(fixed_random ? fixed_random >> i % 8 * 8
+                                   : sim_random(current));
     return (ssize_t)length;
+}
+
+uint64_t host_clock_ms(bool wall)
+{
+    return !current ? 0 : wall ? node_wall_ms() : node_now().ms;
 }
 
 void node_die(const char *what, const char *detail)
@@ -210,12 +224,18 @@ bool links_reach_all(const struct node *n, const struct cluster_map *map)
     return true;
 }
 
-bool links_send_message(struct node *n, uint32_t node, unsigned frontend UNUSED,
+bool links_send_message(struct node *n, uint32_t node, unsigned frontend,
                         struct slice bytes, size_t pending_max UNUSED)
 {
+    struct buf marked = {0};
+
     if (!links_can_send_message(n, node))
         return false;
-    sim_send(host_of(n->loops)->sim, node, CHANNEL_BULK, bytes);
+    if (frontend != host_of(n->loops)->frontend)
+        buf_u8(&marked, FOR_NATIVE);
+    buf_append(&marked, bytes.data, bytes.size);
+    sim_send(host_of(n->loops)->sim, node, CHANNEL_BULK, buf_slice(&marked));
+    buf_release(&marked);
     return true;
 }
 
@@ -230,6 +250,9 @@ void links_send_urgent(struct node *n, uint32_t node, unsigned frontend UNUSED,
 
 bool host_message(struct host *h, uint32_t from, struct slice bytes)
 {
+    if (bytes.size && bytes.data[0] == FOR_NATIVE)
+        return frontends_peer_message(host_enter(h), FRONTEND_NATIVE, from,
+                                      slice_of(bytes.data + 1, bytes.size - 1));
     return frontends_peer_message(host_enter(h), h->frontend, from, bytes);
 }
 
@@ -282,6 +305,7 @@ void host_after_turn(struct host *h)
     if (h->frontend == FRONTEND_REDIS)
         check_clients(redis_of(l));
     conn_set_flush(l->conns);
+    host_uv_prepare(h);
     if (frontends_want_turn(l))
         turns_within(&l->turns, 0);
     else
@@ -320,15 +344,6 @@ void host_finish(struct host *h)
 
 /* ---- starting ---- */
 
-static void do_nothing(struct loop *l UNUSED)
-{
-}
-
-static bool never(const struct loop *l UNUSED)
-{
-    return false;
-}
-
 static void configure_native(struct node *n, const struct host_options *o)
 {
     static const struct frontend *const frontends[] = {
@@ -343,11 +358,9 @@ static void configure_native(struct node *n, const struct host_options *o)
 
 static void configure_redis(struct node *n, const struct host_options *o)
 {
-    static const struct frontend no_native = {
-        .tick = authorize_tick, .turn = do_nothing, .stop = do_nothing,
-        .wants_turn = never, .owes = never};
     static const struct frontend *const frontends[] = {
-        [FRONTEND_NATIVE] = &no_native, [FRONTEND_REDIS] = &redis_frontend};
+        [FRONTEND_NATIVE] = &native_frontend, /* only for in-process clients */
+        [FRONTEND_REDIS] = &redis_frontend};
     struct address address = {.port = PORT_ORDINARY};
 
     n->o.doors = frontends;
@@ -395,9 +408,11 @@ static struct host *start_loop(struct node *n, unsigned index,
     if (rights_new(slice_of("", 0), &l->rights) != STATUS_OK)
         node_die("users", "cannot begin without any");
     top_meter_init(&l->top, node_last_us(), node_now());
-    if (h->frontend != FRONTEND_NATIVE) /* which would make it */
-        l->guard = authorize_new(l);
-    l->frontends[h->frontend] = n->o.doors[h->frontend]->make(l);
+    for (unsigned i = 0; i <= h->frontend; i++) {
+        fixed_random =
+            i < h->frontend ? (uint64_t)n->dir.lineage.starts << 32 | n->id : 0;
+        l->frontends[i] = n->o.doors[i]->make(l);
+    }
     if (!n->o.doors[h->frontend]->listen(l, error))
         node_die("listen", error);
     l->shard = sim_shard(sim);

@@ -66,6 +66,9 @@ void host_stop(struct host *h);
 bool host_has_answered(const struct host *h);
 void host_finish(struct host *h);
 
+/* Returns the time of the node that ran last, or 0 if none has. */
+uint64_t host_clock_ms(bool wall);
+
 /* Returns false if nothing listens at the port. */
 bool host_connect(struct host *h, enum host_port port, struct host_socket *s);
 /* Returns how many bytes the socket has taken. */

@@ -5,7 +5,7 @@
 #include "node/shell/node.h"
 #include "tests/sim/redis/host.h"
 
-enum { HOST_HANDLES_MAX = 64 };
+enum { HOST_HANDLES_MAX = 256 };
 
 struct host {
     struct loop *loop; /* these two are NULL in a program */
@@ -35,5 +35,6 @@ struct loop *host_enter(struct host *h);
 
 /* Runs the timers that are due, and the idle handles. */
 void host_uv_run(struct host *h);
+void host_uv_prepare(struct host *h);
 
 #endif

@@ -188,7 +188,7 @@ void host_program_enter(struct host *h)
     host_enter(h);
 }
 
-static void run_prepare(struct host *h)
+void host_uv_prepare(struct host *h)
 {
     for (unsigned i = 0; i < h->n_handles; i++)
         if (h->handles[i].on_prepare)
@@ -200,9 +200,9 @@ void host_program_turn(struct host *h, void (*poll)(void *arg), void *arg)
     host_enter(h);
     uv_update_time(h->uv);
     host_uv_run(h);
-    run_prepare(h);
+    host_uv_prepare(h);
     poll(arg);
-    run_prepare(h);
+    host_uv_prepare(h);
 }
 
 bool host_has_handles(const struct host *h)

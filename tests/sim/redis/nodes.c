@@ -213,8 +213,7 @@ static void on_message(struct sim_node *n, uint32_t from, struct slice bytes)
  * native frontend has multiples of four. */
 static bool is_for_host(struct origin o)
 {
-    return !(o.conn >> 62) &&
-           (o.conn % 2 || (options.native && o.conn % 4 == 0));
+    return !(o.conn >> 62) && o.conn % 4 != 2;
 }
 
 /* The core reports a lost reply to a write as UNKNOWN. A leader whose link is
@@ -223,7 +222,7 @@ static void deliver_reply(struct sim_loop *l, const struct effect *e)
 {
     struct effect copy = *e;
 
-    if ((options.native || !e->reply.to.tag) &&
+    if ((options.native || e->reply.to.conn % 4 == 0 || !e->reply.to.tag) &&
         cluster_odds(l->cluster, STREAM_NET, options.lost_replies)) {
         if (e->reply.op == OP_GET || e->reply.op == OP_LOOK)
             copy.reply.reply = (struct reply){.status = STATUS_BUSY};

@@ -9,9 +9,7 @@
 #include <sys/queue.h>
 
 #include "node/front/http/exchange.h"
-#include "proto/base/time.h"
-
-TAILQ_HEAD(kv_queue, kv_waiter);
+#include "node/front/pool.h"
 
 /* The state that a loop's queues share. Initially all zero. */
 struct kv_backlog {

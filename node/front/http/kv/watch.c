@@ -220,7 +220,7 @@ static void on_timer(uv_timer_t *timer)
     bool in_doubt = s->watch && embedded_watch_is_in_doubt(s->watch);
     const bool is_late = !s->begun && (!s->resumed || in_doubt);
     const duration left =
-        is_late && s->watch ? kv_pool_time_left(s->client, s->watch) : MS(0);
+        is_late && s->watch ? pool_time_left(s->client, s->watch) : MS(0);
 
     if (!s->watch) {
         if (s->begun && ++s->quiet >= HEARTBEAT_PERIODS)

@@ -63,7 +63,9 @@ struct block_part {
 struct redis_block {
     struct redis_cmd *cmd;
     TAILQ_ENTRY(redis_block) in_queue;
-    bool is_queued;
+    bool is_queued, is_blocked;
+    struct redis_waiter *waiter; /* if set, there is no call */
+    bool has_stepped;
     uv_timer_t *timer;          /* NULL until the command first waits */
     instant ends;
     /* When an attempt on all keys last found nothing; 0 if one failed since. */

@@ -34,14 +34,19 @@ static void release(struct redis_cmd *cmd)
     cmd->client->polls = b->ending == ENDING_TIMEOUT;
     if (b->is_queued)
         TAILQ_REMOVE(&d->blocks, b, in_queue);
-    if (b->timer) {
+    if (b->timer)
         uv_close((uv_handle_t *)b->timer, on_timer_closed);
+    if (b->is_blocked) {
         d->blocked--;
         atomic_fetch_sub(&d->l->node->redis_blocked, 1);
     }
     block_waits_release(b);
     block_attempts_release(b);
     free(b->words);
+    if (b->waiter) {
+        b->waiter->cmd = NULL;
+        b->waiter->ended(b->waiter);
+    }
 }
 
 /* Ends a command that found no data. As in Redis, a client that has closed its
@@ -60,6 +65,8 @@ static void end_empty(struct redis_block *b)
     else if (b->ending == ENDING_DENIED)
         redis_status_error(out, cmd->client->pass.who ? STATUS_DENIED
                                                       : STATUS_UNAUTHENTICATED);
+    else if (b->waiter && b->waiter->time_out)
+        b->waiter->time_out(b->waiter, out);
     else
         redis_no_array(out, cmd->protocol);
     redis_end(cmd);
@@ -67,7 +74,7 @@ static void end_empty(struct redis_block *b)
 
 bool redis_is_blocked(const struct redis_client *c)
 {
-    return c->block && c->block->timer;
+    return c->block && c->block->is_blocked;
 }
 
 static bool has_gone(const struct redis_client *c)
@@ -127,35 +134,66 @@ static void on_timer(uv_timer_t *t)
     block_schedule(t->data);
 }
 
+static void wake_at(struct redis_block *b, instant at, instant now)
+{
+    if (!b->timer) {
+        b->timer = xmalloc(sizeof *b->timer);
+        uv_timer_init(block_frontend(b)->l->uv, b->timer);
+        b->timer->data = b;
+    }
+    if (at.ms == INSTANT_NEVER.ms)
+        uv_timer_stop(b->timer);
+    else
+        uv_timer_start(b->timer, on_timer,
+                       MAX_OF(instant_since(at, now).ms, 1u), 0);
+}
+
 static void begin_waiting(struct redis_block *b)
 {
     struct redis *d = block_frontend(b);
 
-    b->timer = xmalloc(sizeof *b->timer);
-    uv_timer_init(d->l->uv, b->timer);
-    b->timer->data = b;
+    b->is_blocked = true;
     d->blocked++;
     atomic_fetch_add(&d->l->node->redis_blocked, 1);
 }
 
 void block_suspend(struct redis_block *b)
 {
-    if (!b->timer)
+    if (!b->is_blocked)
         begin_waiting(b);
     b->phase = PHASE_WAITING;
     redis_stats_pause(b->cmd);
     block_schedule(b);
 }
 
-static void wait_on(struct redis_block *b, instant now)
+static void resume_waiter(struct redis_block *b)
 {
-    instant next = instant_min(b->ends, block_waits_send(b, now));
+    enum { DATABASE_POLL_MS = 10 };
+    struct redis_cmd *cmd = b->cmd;
+    struct redis_client *c = cmd->client;
+    const instant now = node_now();
+    enum status st = c->door->l->shard ? STATUS_OK : STATUS_NOT_INITIALISED;
 
-    if (next.ms == INSTANT_NEVER.ms)
-        uv_timer_stop(b->timer);
-    else
-        uv_timer_start(b->timer, on_timer,
-                       MAX_OF(instant_since(next, now).ms, 1u), 0);
+    if (!b->ending && instant_reached(now, b->ends))
+        b->ending = ENDING_TIMEOUT;
+    if (b->ending || (c->ending && b->is_blocked)) {
+        end_empty(b);
+        return;
+    }
+    if (!st && !b->has_stepped && cmd->what->flags & REDIS_WRITE)
+        st = redis_database_ready(c, cmd->database);
+    if (!st) {
+        b->has_stepped = true;
+        if (b->is_blocked)
+            wake_at(b, b->ends, now);
+        b->waiter->step(b->waiter);
+    } else if (st == STATUS_UNAVAILABLE &&
+               instant_since(now, cmd->retry.begun).ms < REDIS_GIVE_UP_MS / 2) {
+        redis_waiter_wake(b->waiter, MS(DATABASE_POLL_MS));
+    } else {
+        redis_command_error(cmd, redis_begin(cmd), st);
+        redis_end(cmd);
+    }
 }
 
 static void resume(struct redis_block *b)
@@ -177,7 +215,7 @@ static void resume(struct redis_block *b)
     else if (woken != BLOCK_NO_BATCH)
         block_attempt_again(b, (uint32_t)woken);
     else
-        wait_on(b, now);
+        wake_at(b, instant_min(b->ends, block_waits_send(b, now)), now);
 }
 
 void redis_block_turn(struct redis *d)
@@ -192,7 +230,9 @@ void redis_block_turn(struct redis *d)
     while (left-- && (b = TAILQ_FIRST(&d->blocks))) {
         TAILQ_REMOVE(&d->blocks, b, in_queue);
         b->is_queued = false;
-        if (b->phase == PHASE_WAITING)
+        if (b->waiter)
+            resume_waiter(b);
+        else if (b->phase == PHASE_WAITING)
             resume(b);
     }
 }
@@ -231,6 +271,18 @@ bool redis_would_block(struct redis *d, const struct redis_command *what,
     return plan_of(d, what, a, &plan);
 }
 
+static instant end_of(const struct redis_cmd *cmd, duration timeout)
+{
+    const struct redis_client *c = cmd->client;
+    const instant ends =
+        timeout.ms ? instant_add(cmd->retry.begun, timeout) : INSTANT_NEVER;
+
+    return c->over_http
+               ? instant_min(ends,
+                             (instant){c->since_ms + REDIS_GATEWAY_BLOCK_MS})
+               : ends;
+}
+
 static struct redis_block *block_new(struct redis_cmd *cmd,
                                      const struct block_args *plan)
 {
@@ -238,12 +290,7 @@ static struct redis_block *block_new(struct redis_cmd *cmd,
 
     b->cmd = cmd;
     b->plan = *plan;
-    b->ends = plan->timeout_ms
-                  ? instant_add(cmd->retry.begun, MS(plan->timeout_ms))
-                  : INSTANT_NEVER;
-    if (cmd->client->over_http)
-        b->ends = instant_min(b->ends, (instant){cmd->client->since_ms +
-                                                 REDIS_GATEWAY_BLOCK_MS});
+    b->ends = end_of(cmd, MS(plan->timeout_ms));
     b->words = xcalloc(cmd->n_args + 1, sizeof *b->words);
     for (uint32_t i = 0; i < cmd->n_args; i++)
         b->words[i] = redis_kept_arg(cmd, i);
@@ -273,4 +320,43 @@ void redis_block(struct redis_cmd *cmd, const struct redis_args *a)
     cmd->data = cmd->client->block = b = block_new(cmd, &plan);
     cmd->release = release;
     block_attempt_first(b);
+}
+
+void redis_waiter_start(struct redis_waiter *w, struct redis_cmd *cmd,
+                        const struct redis_args *a)
+{
+    struct redis_block *b = xmalloc(sizeof *b);
+
+    assert(cmd->client->count == 1);
+    *b = (struct redis_block){.cmd = cmd, .waiter = w, .ends = INSTANT_NEVER};
+    w->cmd = cmd;
+    redis_keep(cmd, a);
+    cmd->data = cmd->client->block = b;
+    cmd->release = release;
+    resume_waiter(b);
+}
+
+void redis_waiter_block(struct redis_waiter *w, duration timeout)
+{
+    struct redis_block *b = w->cmd->data;
+
+    if (b->is_blocked)
+        return;
+    begin_waiting(b);
+    redis_stats_pause(w->cmd);
+    b->ends = end_of(w->cmd, timeout);
+    wake_at(b, b->ends, node_now());
+    if (b->ending || w->cmd->client->ending)
+        block_schedule(b);
+}
+
+void redis_waiter_wake(struct redis_waiter *w, duration delay)
+{
+    struct redis_block *b = w->cmd->data;
+    const instant now = node_now();
+
+    if (delay.ms)
+        wake_at(b, instant_min(b->ends, instant_add(now, delay)), now);
+    else
+        block_schedule(b);
 }

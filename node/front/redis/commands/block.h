@@ -32,6 +32,28 @@ redis_start redis_block;
 bool redis_would_block(struct redis *d, const struct redis_command *what,
                        const struct redis_args *a);
 
+/* A command with REDIS_ALONE that waits for something else than a call's keys.
+ * Its owner may reply at any time while `cmd` is set. */
+struct redis_waiter {
+    struct redis_cmd *cmd; /* NULL once the command has ended */
+    /* Called once the node has a shard and, for a write, the database exists.
+     * Called again for each redis_waiter_wake(). */
+    void (*step)(struct redis_waiter *w);
+    /* Writes the reply after a timeout. If NULL, that reply is null. */
+    void (*time_out)(struct redis_waiter *w, struct buf *out);
+    /* Called when the command has ended in any way, maybe before any step. */
+    void (*ended)(struct redis_waiter *w);
+};
+/* Keeps the arguments. May call the waiter's functions before it returns. */
+void redis_waiter_start(struct redis_waiter *w, struct redis_cmd *cmd,
+                        const struct redis_args *a);
+/* From now on the client counts as blocked. The command ends if it leaves or
+ * loses a right, on CLIENT UNBLOCK, if the node stops, and `timeout` after its
+ * start, unless that is 0. */
+void redis_waiter_block(struct redis_waiter *w, duration timeout);
+/* Takes a step in the loop's next turn, or after `delay`. */
+void redis_waiter_wake(struct redis_waiter *w, duration delay);
+
 /* Returns true if the client's command has found no data and is waiting. */
 bool redis_is_blocked(const struct redis_client *c);
 /* Returns true if the client has a blocking command and has disconnected, and
