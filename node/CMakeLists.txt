@@ -118,6 +118,7 @@ add_library(coat_front STATIC
   front/redis/commands/exec.c front/redis/commands/several.c
   front/redis/commands/flush.c
   front/redis/coat/guards.c
+  front/redis/coat/write_guard.c
   front/redis/commands/key.c front/redis/commands/key_walk.c
   front/redis/commands/key_walk_moment.c front/redis/commands/multi.c
   front/redis/commands/random_key.c front/redis/admin/share.c

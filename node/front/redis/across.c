@@ -2,6 +2,7 @@
 #include "node/front/redis/across.h"
 
 #include "node/front/redis/call.h"
+#include "node/front/redis/coat/guards.h"
 #include "node/front/redis/commands/flush.h"
 #include "node/front/redis/retry_private.h"
 #include "proto/call/eval.h"
@@ -68,6 +69,8 @@ void redis_spread_add_all(const struct redis_client *c, struct redis_spread *s,
                           const struct redis_args *a)
 {
     s->several |= is_archived_rename(c, what, a);
+    if (a->guard)
+        redis_spread_add(c, s, a->guard->id);
     redis_each_key(what, a, &c->door->words, add_key,
                    &(struct spreading){c, a, s});
 }
@@ -106,6 +109,10 @@ bool redis_crosses(const struct redis_client *c,
 
     if (!c->door->l->shard)
         return false;
+    if (a->guard && redis_guarding_of(what) == GUARDING_WRITE)
+        redis_spread_add_all(c, &s, what, a);
+    if (s.several || (a->guard && what->flags & REDIS_FLUSHES))
+        return true;
     /* Redis dumps a large filter in chunks of exactly 16 MiB. */
     if (c->ends - c->taken > VALUE_BYTES_MAX &&
         what->call == call_kind(CALL_BF_LOADCHUNK))
@@ -137,7 +144,8 @@ void redis_mark_route(const struct redis_cmd *cmd, struct operation *o)
     if (o->op == OP_EVAL && o->flags & OPERATION_ANY_GROUP &&
         !cmd->client->over_http)
         o->argument |= EVAL_LONG_REPLY;
-    if (o->op == OP_EVAL && !eval_is_for_store(o) && redis_may_flush_all(cmd)) {
+    if (o->op == OP_EVAL && !eval_is_for_store(o) && redis_may_flush_all(cmd) &&
+        !(operation_guards(o) & OPERATION_ONCE)) {
         o->argument |= EVAL_MAY_FLUSH_ALL;
         cmd->client->may_flush_all = true;
     }
@@ -170,8 +178,10 @@ void redis_escalate(struct redis_cmd *cmd, uint32_t part)
         redis_write_end(w);
     cmd->crosses = cmd->client->rerouted = true;
     cmd->retry.begun = cmd->client->progress = node_now();
-    if (!cmd->part_of)
-        redis_mark_route(cmd, &cmd->op);
+    if (cmd->part_of)
+        return;
+    redis_guard_escalate(cmd);
+    redis_mark_route(cmd, &cmd->op);
 }
 
 void redis_escalate_followers(struct redis_client *c)

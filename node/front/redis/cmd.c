@@ -12,6 +12,7 @@
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/admin/rights.h"
 #include "node/front/redis/backpressure.h"
+#include "node/front/redis/coat/guards.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/flush.h"
 #include "node/front/redis/commands/multi.h"
@@ -418,6 +419,7 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
     bool write = redis_is_write(cmd, o->op);
     uint16_t slot = redis_route(l, cmd->database, o);
     const struct cluster_map *map;
+    struct redis_write *w;
     uint32_t group;
     bool leads;
     struct request q = {
@@ -454,17 +456,20 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
     if (cmd->timing.from_client && !cmd->timing.in_keyspace)
         keyspace_meter_count(&l->keyspace_meter, map, q.keyspace);
     cmd->timing.in_keyspace = true;
-    /* Few scripts take anything, and their clients must be able to move on. */
-    if (write && !redis_write_of(cmd, part))
-        redis_write_place(cmd, part)->takes = operation_takes(o, false);
+    w = write ? redis_write_place(cmd, part) : &cmd->write;
+    if (write && !w->by) {
+        /* Few scripts take anything, and their clients must move on. */
+        w->takes = operation_takes(o, false);
+        w->has_id = operation_guards(o) & OPERATION_ONCE;
+    }
     if (write && !redis_write_begin(cmd, part, group, now, &q.session)) {
         redis_retry_later(cmd, part, STATUS_BUSY);
         return;
     }
-    if (o->op == OP_EVAL && !cmd->write.lost && !redis_is_flushing(cmd))
+    if (o->op == OP_EVAL && !w->lost && !redis_is_flushing(cmd))
         q.operation.argument |= EVAL_FIRST;
     /* A void changes nothing, and a script's key need not be its sender's. */
-    if (write && redis_write_place(cmd, part)->voided)
+    if (write && w->voided)
         authorize_internal(l, &q, now);
     else if (c->pass.who->denied && redis_recheck(cmd) != STATUS_OK)
         refused.status = STATUS_DENIED;
@@ -592,7 +597,7 @@ static uint8_t *keep_slice(uint8_t *at, struct slice *s)
 
 /* Have the operation's slices stay. What came as a large message is not copied:
  * that would hold up everybody. */
-static void keep_operation(struct redis_cmd *cmd)
+void redis_keep_operation(struct redis_cmd *cmd)
 {
     struct operation *o = &cmd->op;
     size_t size = o->key.size + o->value.size + o->if_value.size;
@@ -620,6 +625,10 @@ void redis_go(struct redis_cmd *cmd, redis_answer *answer)
 {
     struct operation *o = &cmd->op;
 
+    if (cmd->guard) {
+        redis_guard_go(cmd, answer);
+        return;
+    }
     cmd->answer = answer;
     if (cmd->client->tracker)
         redis_tracking_prepare(cmd);
@@ -634,7 +643,7 @@ void redis_go(struct redis_cmd *cmd, redis_answer *answer)
         redis_cmd_move(cmd, CMD_FOLLOWING);
     else
         redis_count_read(cmd);
-    keep_operation(cmd);
+    redis_keep_operation(cmd);
     account(cmd);
     if (cmd->state != CMD_FOLLOWING)
         redis_submit(cmd, 0, o);

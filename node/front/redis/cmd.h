@@ -80,6 +80,7 @@ struct redis_write {
     struct write_chain *chain; /* while an attempt is in one */
     bool lost;                 /* it may have been executed */
     bool takes;                /* proto/call/takes.h */
+    bool has_id;               /* proto/op/guard.h */
     bool voided;               /* a no-op was sent to cancel it: retry.c */
 };
 
@@ -126,6 +127,7 @@ struct redis_cmd {
     struct buf keep;
     struct blob *large;          /* if they are shared with the shard instead */
     uint32_t n_args;             /* in `keep`: redis_kept_arg() */
+    const struct redis_guard *guard; /* until it is sent; or NULL */
 
     /* A single operation. */
     struct operation op;

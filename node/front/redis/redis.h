@@ -477,6 +477,8 @@ void redis_end(struct redis_cmd *cmd);
 /* Ask for cmd->op and let `answer` reply. Its slices are copied, unless the
  * caller has put them into cmd->large. */
 void redis_go(struct redis_cmd *cmd, redis_answer *answer);
+/* Copies those slices, after cmd->op has been replaced. */
+void redis_keep_operation(struct redis_cmd *cmd);
 /* Keep all arguments; redis_kept_arg() gives them. */
 void redis_keep(struct redis_cmd *cmd, const struct redis_args *a);
 struct slice redis_kept_arg(const struct redis_cmd *cmd, uint32_t i);
@@ -490,6 +492,7 @@ void redis_go_parts(struct redis_cmd *cmd, uint32_t n_parts,
 /* ---- auth.c: who may ---- */
 
 extern const char redis_no_permission[]; /* for a key */
+extern const char redis_needs_upgrade[];
 
 /* The client has just come. */
 void redis_pass_begin(struct redis_client *c);

@@ -4,10 +4,16 @@
 #include <stdio.h>
 
 #include "node/front/redis/call.h"
+#include "node/front/redis/coat/guards.h"
 #include "node/front/redis/reply/docs.h"
 #include "node/front/redis/reply/tips.h"
 #include "proto/auth/command_rules.h"
 #include "proto/call/call_names.h"
+
+static bool keys_move(const struct redis_command *w)
+{
+    return redis_keys_move(w) || redis_is_wrapper(w);
+}
 
 static void reply_flags(struct redis_client *c, const struct redis_command *w,
                         struct buf *out)
@@ -23,7 +29,7 @@ static void reply_flags(struct redis_client *c, const struct redis_command *w,
         {REDIS_BLOCKING, "blocking"}, {REDIS_NO_MULTI, "no_multi"},
         {REDIS_PUBSUB, "pubsub"},
     };
-    unsigned n = redis_keys_move(w);
+    unsigned n = keys_move(w);
 
     for (unsigned i = 0; i < ARRAY_LEN(names); i++)
         n += (w->flags & names[i].flag) != 0;
@@ -31,7 +37,7 @@ static void reply_flags(struct redis_client *c, const struct redis_command *w,
     for (unsigned i = 0; i < ARRAY_LEN(names); i++)
         if (w->flags & names[i].flag)
             resp_simple(out, names[i].name);
-    if (redis_keys_move(w))
+    if (keys_move(w))
         resp_simple(out, "movablekeys");
 }
 
@@ -103,7 +109,7 @@ static void spec_range(unsigned protocol, int last, int step, int limit,
 static void spec_moving(unsigned p, const struct redis_command *w,
                         struct buf *out)
 {
-    int counted = w->call ? w->call->counted : 2;
+    int counted = w->call ? w->call->counted : redis_is_wrapper(w) ? 0 : 2;
     bool stores = w->call && w->call->traits & CALL_STORES;
 
     spec_begin(p, !(w->flags & REDIS_READONLY) && !stores, out);
@@ -131,14 +137,14 @@ static void reply_key_specs(struct redis_client *c,
 {
     unsigned p = c->protocol;
 
-    resp_set(out, p, (size_t)(w->first != 0) + redis_keys_move(w));
+    resp_set(out, p, (size_t)(w->first != 0) + keys_move(w));
     if (w->first) {
         spec_begin(p, w->flags & REDIS_WRITE, out);
         spec_index(p, w->first, out);
         spec_range(p, w->last < 0 ? w->last : w->last - w->first, w->step, 0,
                    out);
     }
-    if (redis_keys_move(w))
+    if (keys_move(w))
         spec_moving(p, w, out);
 }
 
@@ -322,11 +328,18 @@ static void reply_keys(struct redis_client *c, const struct redis_command *w,
 static void command_getkeys(struct redis_client *c, const struct redis_args *a,
                             struct buf *out)
 {
-    const struct redis_command *w = redis_command_find(redis_arg(a, 2));
     struct resp_parser rest = *a->parser;
-    const struct redis_args asked = {&rest, a->n - 2};
+    struct redis_args asked = {&rest, a->n - 2};
+    const struct redis_command *w;
+    struct redis_guard guard;
+    uint32_t at;
 
     rest.args += 2;
+    if (!redis_guard_parse(&asked, &guard, &at) && at < asked.n) {
+        rest.args += at;
+        asked.n -= at;
+    }
+    w = redis_command_find(redis_arg(&asked, 0));
     if (!w || w->flags & REDIS_HIDDEN)
         redis_error(out, "ERR Invalid command specified");
     else if (!w->first && !redis_keys_move(w))

@@ -3,6 +3,7 @@
 
 #include "node/front/audit.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/coat/guards.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/tracking/tracking.h"
@@ -160,7 +161,8 @@ const char *redis_denied(const struct holder *h,
                          const struct redis_command *what,
                          const struct redis_args *a)
 {
-    if (!h->denied || what->flags & REDIS_CHANGES_CONNECTION)
+    if (!h->denied || what->flags & REDIS_CHANGES_CONNECTION ||
+        redis_is_wrapper(what))
         return NULL;
     return denials_command(h, redis_arg(a, 0), first_argument(a));
 }

@@ -54,9 +54,11 @@ static void add_part(struct redis_block *b, uint32_t of, struct call_words w)
 
 static void part_of(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 {
-    const struct redis_block *b = cmd->data;
+    struct redis_block *b = cmd->data;
 
     *o = b->parts[i].op;
+    b->in_steps = o->op == OP_CALL && write_guard_is_set(&b->guard) &&
+                  write_guard_apply(&b->guard, cmd->crosses, o, &b->steps);
 }
 
 struct spreading {
@@ -79,6 +81,8 @@ static void prepare(struct redis_block *b, struct call_words w)
     clear_parts(b);
     add_part(b, 0, w);
     operation_keys(&b->parts[0].op, add_key, &x);
+    if (b->guard.has_id)
+        add_key(&x, once_name(&b->guard.once));
     b->cmd->crosses = x.spread.several;
 }
 
@@ -372,16 +376,18 @@ static void gather_call(struct redis_block *b, const struct operation_reply *r)
     struct block_wait *w = &b->waits[b->at];
 
     buf_append(&b->answer, r->value.data, r->value.size);
+    b->kept = b->guard.has_id && (r->repeated || !b->guard.once.flags);
     /* Record when the wait began, which orders the clients blocked on a key.
      * Use the group's clock, so that clients of different nodes are
      * comparable. */
-    if (b->phase == PHASE_TRYING && !block_is_wide(b))
+    if (b->phase == PHASE_TRYING && !block_is_wide(b) &&
+        (r->clock || !b->in_steps))
         for (uint32_t i = b->at; i < b->batches.n; i++)
             b->waits[i].since = r->clock;
     /* For XREADGROUP, wait only for changes after this reply's version. The
      * command writes even if it finds nothing, and would otherwise wake
      * itself. */
-    if (!b->plan.group || b->cmd->crosses)
+    if (!b->plan.group || b->cmd->crosses || b->in_steps)
         return;
     if (b->phase == PHASE_TAKING)
         w->version = MAX_OF(w->version, r->version);
@@ -393,10 +399,18 @@ static void gather_call(struct redis_block *b, const struct operation_reply *r)
 }
 
 static bool gather(struct redis_cmd *cmd, uint32_t part,
-                   const struct operation_reply *r)
+                   const struct operation_reply *reply)
 {
     struct redis_block *b = cmd->data;
+    struct operation_reply own = *reply, *r = &own;
 
+    if (b->in_steps)
+        write_guard_result(r);
+    if (r->status != reply->status) { /* its guard has refused it */
+        cmd->effect = CMD_EXECUTED;
+        cmd->failed = r->status;
+        return false;
+    }
     if (b->phase == PHASE_TAKING)
         cmd->client->in_vain = (instant){0}; /* forget earlier failed retries */
     if (b->method == METHOD_PROBE &&
@@ -432,7 +446,7 @@ static bool has_found(const struct redis_block *b)
         return false;
     if (answer_read(&r, &x) != STATUS_OK)
         return true;
-    if (x.kind == ANSWER_ERROR &&
+    if (x.kind == ANSWER_ERROR && !b->kept &&
         (b->phase == PHASE_TAKING || b->empty_at.ms) && !b->plan.moves &&
         !b->plan.group && b->method == METHOD_CALL)
         return x.bytes.size < sizeof wrong ||
@@ -465,7 +479,10 @@ static void prepare_first(struct redis_block *b)
     b->phase = PHASE_TRYING;
     b->takes_whole = may_split(b) && is_spread(b) &&
                      redis_is_atomic(d->l, b->cmd->database);
-    if (b->plan.group && b->batches.n < b->plan.n && !reads_history(b)) {
+    if (write_guard_is_set(&b->guard)) { /* one call has the whole result */
+        b->method = METHOD_CALL;
+        prepare(b, b->call);
+    } else if (b->plan.group && b->batches.n < b->plan.n && !reads_history(b)) {
         /* Start at a random batch of streams, so that none is starved if the
          * reply fills up before all are read. */
         b->method = METHOD_SWEEP;
@@ -563,6 +580,9 @@ void block_attempt_first(struct redis_block *b)
         redis_end(cmd);
         return;
     }
+    if (b->guard.has_id)
+        write_guard_sign(&b->guard, &b->parts[0].op);
+    b->guard.once.flags = ONCE_IF_CHANGED;
     if (!next_ends(b, 0))
         prepare_first(b);
     cmd->whole = whole;
@@ -587,7 +607,8 @@ void block_attempt_again(struct redis_block *b, uint32_t batch)
 
     b->phase = PHASE_TAKING;
     b->method = METHOD_CALL;
-    if (!b->plan.group && (block_is_wide(b) || w->state == WAIT_POLLED))
+    if (!b->plan.group && !b->guard.has_id &&
+        (block_is_wide(b) || w->state == WAIT_POLLED))
         search_again(b);
     else if (b->takes_whole)
         prepare(b, b->call);
@@ -602,6 +623,7 @@ void block_attempt_last(struct redis_block *b)
 {
     b->cmd->client->polls = true;
     b->calls = 0;
+    b->guard.once.flags = 0;
     prepare_first(b);
     issue_again(b, false);
 }
@@ -613,5 +635,6 @@ void block_attempts_release(struct redis_block *b)
     free(b->ids);
     free(b->streams);
     buf_release(&b->answer);
+    buf_release(&b->steps);
     buf_release(&b->swept);
 }

@@ -4,12 +4,17 @@
  * all keys or one. With many keys, that would lock most slots and fill the
  * queues between nodes. So a WIDE command waits for batches of keys
  * (key_batches.h). Its attempts first search the batches with reads; XREADGROUP
- * always writes, and instead SWEEPS them one after another. */
+ * always writes, and instead SWEEPS them one after another.
+ *
+ * Each call of a guarded command has the guard. With an ID, an empty result is
+ * kept only by the last attempt, so that no other copy takes anything after the
+ * client has got null. */
 #ifndef NODE_FRONT_REDIS_BLOCKING_STATE_H
 #define NODE_FRONT_REDIS_BLOCKING_STATE_H
 
 #include "node/front/block_args.h"
 #include "node/front/redis/blocking/key_batches.h"
+#include "node/front/redis/coat/guards.h"
 #include "node/front/redis/commands/block.h"
 #include "proto/op/await.h"
 
@@ -80,6 +85,8 @@ struct redis_block {
     struct call_words call;
     struct block_args plan;
 
+    struct write_guard guard;
+
     /* Owned by waits.c. */
     struct key_batches batches;
     struct block_wait *waits;   /* indexed by batch */
@@ -99,6 +106,9 @@ struct redis_block {
     uint32_t n_parts;
     enum status status;         /* outcome of the last call */
     struct buf answer;
+    struct buf steps;           /* the call in a MULTI with its guard */
+    bool in_steps;              /* the current call is sent like that */
+    bool kept;                  /* its result is the one kept for the ID */
     struct buf swept;           /* XREADGROUP: the streams read so far */
     struct redis_part *streams; /* ranges in `swept` by key, or NULL */
 };

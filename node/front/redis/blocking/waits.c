@@ -12,6 +12,9 @@ enum {
     AGAIN_MAX_MS = 500, /* maximum delay, and the polling interval */
     /* Keys per batch; bounds what a pop locks in each group. */
     BATCH_KEYS = 64,
+    /* How often a command with an ID looks for the result of another copy,
+     * which may have been woken in its place. */
+    RECHECK_MS = 3000,
     TURN_KEYS = 512,    /* keys sent per command and loop iteration */
 };
 
@@ -73,6 +76,11 @@ static uint32_t awaited_keys(const struct redis_block *b, uint32_t batch,
     return n;
 }
 
+static bool rechecks(const struct redis_block *b, uint32_t batch)
+{
+    return b->guard.has_id && !batch;
+}
+
 static void send_await(struct redis_block *b, uint32_t batch,
                        enum await_kind kind, uint32_t tag)
 {
@@ -95,7 +103,8 @@ static void send_await(struct redis_block *b, uint32_t batch,
                  redis_cmd_id(b->cmd), tag},
         .keyspace = redis_keyspace_in(c->door->l, b->cmd->database, keyspace),
         .operation = await_encode(&a, room),
-        .deadline = instant_add(now, MS(AWAIT_MS))};
+        .deadline =
+            instant_add(now, MS(rechecks(b, batch) ? RECHECK_MS : AWAIT_MS))};
 
     if (!n)
         return;
@@ -201,7 +210,9 @@ void redis_block_answered(struct redis *d, const struct effect *e)
     w->state = WAIT_WOKEN;
     w->woken = ++b->wakings;
     w->version = r->version;
-    if (r->status != STATUS_OK)
+    if (r->status == STATUS_TIMEOUT && rechecks(b, batch))
+        w->version = w->after;
+    else if (r->status != STATUS_OK)
         refused(w, r->status, node_now());
     b->moved |= r->status == STATUS_MOVED && b->batches.v[batch].n > 1;
     block_schedule(b);

@@ -104,7 +104,10 @@ bool redis_block_end(struct redis_client *c, bool error)
 {
     if (!redis_is_blocked(c) || c->block->ending)
         return false;
-    c->block->ending = error ? ENDING_ERROR : ENDING_TIMEOUT;
+    if (!error && c->block->guard.has_id)
+        c->block->ends = node_now();
+    else
+        c->block->ending = error ? ENDING_ERROR : ENDING_TIMEOUT;
     block_schedule(c->block);
     return true;
 }
@@ -205,7 +208,9 @@ static void resume(struct redis_block *b)
 
     if ((woken != BLOCK_NO_BATCH || overdue) && has_gone(c))
         redis_farewell(c, NULL);
-    if (!b->ending && overdue && b->empty_at.ms &&
+    if (!b->ending && b->kept)
+        b->ending = ENDING_TIMEOUT;
+    if (!b->ending && overdue && b->empty_at.ms && !b->guard.has_id &&
         instant_since(b->ends, b->empty_at).ms <= AWAIT_FRESH_MS)
         b->ending = ENDING_TIMEOUT;
     if (b->ending || c->ending || conn_closing(c->conn))
@@ -291,6 +296,9 @@ static struct redis_block *block_new(struct redis_cmd *cmd,
     b->cmd = cmd;
     b->plan = *plan;
     b->ends = end_of(cmd, MS(plan->timeout_ms));
+    if (cmd->guard)
+        write_guard_add(&b->guard, &cmd->client->pass, cmd->guard);
+    cmd->guard = NULL;
     b->words = xcalloc(cmd->n_args + 1, sizeof *b->words);
     for (uint32_t i = 0; i < cmd->n_args; i++)
         b->words[i] = redis_kept_arg(cmd, i);

@@ -7,11 +7,13 @@
 struct call_kind;
 struct redis_client;
 struct redis_cmd;
+struct redis_guard;
 
 /* The arguments of a command; [0] is its name. */
 struct redis_args {
     const struct resp_parser *parser;
     uint32_t n;
+    const struct redis_guard *guard; /* of a wrapped write: coat/guards.h */
 };
 
 static inline struct slice redis_arg(const struct redis_args *a, uint32_t i)

@@ -91,7 +91,8 @@ static bool crosses(const struct redis_client *c)
          * so always use the coordinator. */
         return true;
     return s.several || bytes > redis_multi_group_bytes(c) ||
-           MAX_OF(m->n_calls + m->n_messages, m->watches.n) > EXEC_ITEMS_MAX ||
+           MAX_OF(m->n_calls + m->n_messages + m->n_guards, m->watches.n) >
+               EXEC_ITEMS_MAX ||
            (tokens && (m->scripts || bytes > REDIS_LARGE_BYTES));
 }
 
@@ -124,15 +125,20 @@ static bool answer_later(struct redis_cmd *cmd, const struct operation_reply *r,
                          struct buf *out)
 {
     struct redis_multi *m = cmd->client->multi;
+    struct operation_reply guard = *r;
 
     /* Reset the phase, as a repeated read gets here twice (reread.h). */
     m->phase = REDIS_DECIDING;
     if (r->status != STATUS_OK ||
         (r->value.size && r->value.data[0] != ANSWER_ARRAY)) /* script error */
         return answer_all(cmd, r, out);
-    m->published = r->argument & EXEC_PUBLISHED ||
+    if (m->guarded)
+        write_guard_result(&guard);
+    m->published = r->argument & EXEC_PUBLISHED || guard.repeated ||
                    (m->writes && redis_is_keyed(cmd));
-    if (keep_answers(m, r->value))
+    if (guard.status != STATUS_OK)
+        redis_status_error(out, guard.status);
+    else if (keep_answers(m, r->value))
         m->phase = REDIS_REPLYING;
     else
         redis_status_error(out, STATUS_INTERNAL);
@@ -154,9 +160,9 @@ static void start_one(struct redis_cmd *cmd, const struct redis_args *a)
     cmd->op = operation_of(m);
     if (cmd->op.value.size > REDIS_LARGE_BYTES)
         cmd->large = blob_ref(m->request);
-    if (m->n_keyless)
+    if (m->n_keyless || m->n_guards)
         m->phase = REDIS_DECIDING;
-    redis_go(cmd, m->n_keyless ? answer_later : answer_all);
+    redis_go(cmd, m->phase == REDIS_DECIDING ? answer_later : answer_all);
 }
 
 /* A read-only transaction with watches runs its reads, and then rereads the
@@ -275,8 +281,8 @@ static const char *rules_refusal(struct redis_client *c, char *text,
     while (!name && operation_decode(&r, &o) == STATUS_OK) {
         const char *sha =
             o.argument & EVAL_READ_ONLY ? "evalsha_ro" : "evalsha";
-        if (listing_is_step(&o))
-            continue; /* keyless_refusal() checks it */
+        if (listing_is_step(&o) || guard_is_step(&o))
+            continue; /* keyless_refusal() checks a listing */
         /* A queued EVALSHA looks like an EVAL, so either permission counts. */
         if (o.op != OP_EVAL || o.argument & EVAL_FUNCTION ||
             denials_command(h, slice_str(sha), none))
@@ -312,12 +318,15 @@ static bool decide(struct redis_client *c, const struct redis_args *a)
     if (m->spoiled)
         return abort_exec(c, a, "EXECABORT Transaction discarded because of "
                                 "previous errors.");
+    refusal = redis_multi_guard(c);
+    if (refusal)
+        return abort_exec(c, a, refusal);
     /* Copying a large request at once would delay heartbeats. */
     if (m->calls.size > COPY_BYTES && !encode(c, COPY_BYTES)) {
         redis_yield(c);
         return false;
     }
-    if (m->n_listings == 1 && m->n_calls == 1 && !m->watches.n) {
+    if (m->n_listings == 1 && m->n_calls == 1 && !m->watches.n && !m->writes) {
         m->n_calls = m->n_listings = 0;
         m->n_keyless++;
     }
@@ -333,7 +342,7 @@ static bool decide(struct redis_client *c, const struct redis_args *a)
         return redis_launch(c, &looking, a,
                             (struct redis_plan){UINT64_MAX, true, crosses(c)});
     /* With watches, EXEC waits for all of the client's pending reads. */
-    if (m->n_calls)
+    if (m->n_calls || m->writes)
         return redis_launch(
             c, m->writes ? &writing : &reading, a,
             (struct redis_plan){m->watches.n ? UINT64_MAX : m->buckets,
@@ -352,7 +361,7 @@ static uint32_t calls_before_keyless(const struct redis_multi *m)
                : m->n_calls;
 }
 
-/* Skips the results of the internal MESSAGE calls, which were added to make the
+/* Skips the results of guard steps, and of the MESSAGE calls that make the
  * leader publish. The client gets the reply of each PUBLISH instead. */
 static void skip_messages(struct redis_multi *m, struct reader *answers)
 {

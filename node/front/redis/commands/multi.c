@@ -180,6 +180,34 @@ static void add_keyless(struct redis_multi *m, const struct redis_args *a)
         resp_bulk(&m->keyless, redis_arg(a, i));
 }
 
+/* Queues the step of a command, after its guard if it has one. */
+static void add_step(struct redis_client *c, const struct redis_args *a,
+                     const struct operation *o)
+{
+    const bool unknown = o->op == OP_EVAL && o->argument & EVAL_UNKNOWN;
+    struct redis_multi *m = c->multi;
+    struct write_guard w = {0};
+
+    /* The fingerprint needs the source, and the client will resend with it. */
+    if (unknown)
+        m->unguardable = eval_no_script;
+    if (a->guard && o->op != OP_LOOK && !unknown) {
+        write_guard_add(&w, &c->pass, a->guard);
+        write_guard_sign(&w, o);
+        redis_spread_add(c, &m->spread, a->guard->id);
+        if (!m->key.size && w.has_id)
+            buf_append(&m->key, w.once.name, sizeof w.once.name);
+        m->unguardable = "ERR not executed: a transaction and its commands "
+                         "cannot both be guarded";
+        m->writes = m->scripts = true;
+        m->n_guards++;
+        redis_multi_add_messages(m);
+        write_guard_encode(&w, 1, &m->calls);
+    }
+    operation_encode(o, &m->calls);
+    m->n_calls++;
+}
+
 /* Queues a data command in the transaction. Returns false after writing an
  * error. */
 static bool add_call(struct redis_client *c, const struct redis_command *what,
@@ -204,15 +232,30 @@ static bool add_call(struct redis_client *c, const struct redis_command *what,
         redis_status_error(out, st);
         return false;
     }
-    operation_encode(&o, &m->calls);
-    m->n_calls++;
     m->writes |= o.op == OP_CALL;
     m->has_large |= o.value.size > VALUE_BYTES_MAX;
     w = redis_call_words(what->call, a, &c->door->words);
     call_keys(&w, note_key, &x);
     m->alone |= call_reads_any(&w);
     redis_spread_add_all(c, &m->spread, what, a);
+    add_step(c, a, &o);
     return true;
+}
+
+struct operation redis_message_step(struct redis *d,
+                                    const struct redis_command *what,
+                                    const struct redis_args *a)
+{
+    bool sharded = what->start == redis_spublish_command;
+    const struct slice words[] = {{0}, slice_str(sharded ? "1" : "0"),
+                                  redis_arg(a, 1), redis_arg(a, 2)};
+    struct operation o;
+
+    buf_clear(&d->value);
+    call_encode(&(struct call_words){call_kind(CALL_MESSAGE), words,
+                                     ARRAY_LEN(words)},
+                0, &d->value, &o);
+    return o;
 }
 
 /* Queues an internal command (MESSAGE) that makes the leader publish the
@@ -221,24 +264,21 @@ static const char *add_message(struct redis_client *c,
                                const struct redis_command *what,
                                const struct redis_args *a)
 {
-    bool sharded = what->start == redis_spublish_command;
-    const struct slice words[] = {{0}, slice_str(sharded ? "1" : "0"),
-                                  redis_arg(a, 1), redis_arg(a, 2)};
-    struct buf *value = &c->door->value;
-    struct operation o;
+    const struct operation o = redis_message_step(c->door, what, a);
+    const struct slice channel = redis_arg(a, 1);
 
-    buf_clear(value);
-    call_encode(&(struct call_words){call_kind(CALL_MESSAGE), words,
-                                     ARRAY_LEN(words)},
-                0, value, &o);
-    if (words[2].size > CHANNEL_BYTES_MAX)
+    if (channel.size > CHANNEL_BYTES_MAX)
         return NULL; /* the PUBLISH itself reports the error */
     if (redis_call_too_large(c, &o))
         return redis_call_too_large(c, &o);
+    if (a->guard) { /* the step's answer is then the reply */
+        add_step(c, a, &o);
+        return NULL;
+    }
     operation_encode(&o, &c->multi->messages);
     c->multi->n_messages++;
     c->multi->claim = message_claim_of(
-        words[2], c->multi->claim.bytes + redis_publish_claim(a).bytes);
+        channel, c->multi->claim.bytes + redis_publish_claim(a).bytes);
     return NULL;
 }
 
@@ -246,8 +286,66 @@ void redis_multi_add_messages(struct redis_multi *m)
 {
     buf_append(&m->calls, m->messages.data, m->messages.size);
     buf_release(&m->messages);
-    while (m->skips.size < m->n_messages * sizeof(uint32_t))
+    while (m->skips.size < (m->n_messages + m->n_guards) * sizeof(uint32_t))
         buf_u32(&m->skips, m->n_calls);
+}
+
+/* Notes what a command without keys means for a guard of the transaction. */
+static const char *add_marker(struct redis_client *c,
+                              const struct redis_command *what,
+                              const struct redis_args *a)
+{
+    struct redis_multi *m = c->multi;
+    struct redis_guard g;
+    uint32_t at;
+
+    /* Commands that concern only the connection may run again. The HTTP gateway
+     * decides for itself. */
+    if (redis_guarding_of(what) == GUARDING_NEVER && !c->over_http &&
+        !(what->now && what->need == NEED_LOGIN &&
+          !(what->flags & REDIS_PUBSUB)))
+        m->unguardable = "ERR not executed: a command of this transaction "
+                         "cannot be guarded";
+    if (!redis_is_wrapper(what) || redis_guard_parse(a, &g, &at))
+        return NULL;
+    if ((g.id.size && m->guard.has_id) || (g.token && m->guard.token))
+        return "ERR a transaction takes one ID and one fencing token";
+    write_guard_add(&m->guard, &c->pass, &g);
+    return NULL;
+}
+
+static void prepend(struct buf *b, struct slice head)
+{
+    buf_grow(b, head.size);
+    memmove(b->data + head.size, b->data, b->size - head.size);
+    memcpy(b->data, head.data, head.size);
+}
+
+const char *redis_multi_guard(struct redis_client *c)
+{
+    struct redis_multi *m = c->multi;
+    const struct slice name = once_name(&m->guard.once);
+    struct buf step = {0};
+
+    if (!write_guard_is_set(&m->guard) || m->guarded)
+        return NULL;
+    if (m->unguardable && !redis_batch_covers(c))
+        return m->unguardable;
+    if (!m->writes && !m->n_messages)
+        return NULL;
+    m->writes = m->scripts = m->guarded = true;
+    redis_multi_add_messages(m);
+    write_guard_sign_steps(&m->guard, buf_slice(&m->calls));
+    write_guard_encode(&m->guard, m->n_calls + m->n_messages, &step);
+    prepend(&m->calls, buf_slice(&step));
+    prepend(&m->skips, slice_of(&(uint32_t){0}, sizeof(uint32_t)));
+    m->n_guards++;
+    if (m->guard.has_id)
+        redis_spread_add(c, &m->spread, name);
+    if (m->guard.has_id && !m->key.size)
+        buf_append(&m->key, name.data, name.size);
+    buf_release(&step);
+    return NULL;
 }
 
 static bool add_script(struct redis_client *c, const struct redis_command *what,
@@ -260,10 +358,9 @@ static bool add_script(struct redis_client *c, const struct redis_command *what,
         return false;
     /* Queue earlier PUBLISH messages first, as the script may publish too. */
     redis_multi_add_messages(m);
-    operation_encode(&o, &m->calls);
-    m->n_calls++;
     if (!m->key.size && !(o.argument & EVAL_ANYWHERE))
         buf_append(&m->key, o.key.data, o.key.size);
+    add_step(c, a, &o);
     m->writes = m->scripts = true;
     m->buckets = UINT64_MAX;
     redis_spread_add_all(c, &m->spread, what, a);
@@ -271,13 +368,14 @@ static bool add_script(struct redis_client *c, const struct redis_command *what,
 }
 
 /* Only the coordinator can flush, and only in an EVAL. */
-static void add_flush(struct redis_multi *m, const struct redis_command *what)
+static void add_flush(struct redis_client *c, const struct redis_command *what,
+                      const struct redis_args *a)
 {
     const struct operation o = redis_flush_step(what);
+    struct redis_multi *m = c->multi;
 
-    operation_encode(&o, &m->calls);
-    m->n_calls++;
     m->writes = m->scripts = m->spread.several = true;
+    add_step(c, a, &o);
     m->buckets = UINT64_MAX;
 }
 
@@ -409,15 +507,17 @@ static bool add(struct redis_client *c, const struct redis_command *what,
         else if (what->flags & REDIS_SCRIPT)
             added = add_script(c, what, a, out);
         else if (what->flags & REDIS_FLUSHES && redis_flush_fits(a))
-            add_flush(c->multi, what);
+            add_flush(c, what, a);
         else if (redis_multi_is_listing(c->multi, what))
             added = add_listing(c, what, a, out);
-        else
+        else if (!a->guard)
             add_keyless(c->multi, a);
         c->multi->logs_in |= logs_in(what, a);
         redis_script_queued(c->door, what, a);
         if (what->flags & REDIS_PUBLISHES)
             error = add_message(c, what, a);
+        else if (!what->call)
+            error = add_marker(c, what, a);
         redis_call_made(c->door);
         if (added && !error)
             error = limit_error(c, text, sizeof text);

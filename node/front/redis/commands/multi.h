@@ -19,6 +19,9 @@
  * leader publishes in commit order. The PUBLISH itself then only counts the
  * receivers. If the EXEC got a cached reply, the PUBLISH sends the message.
  *
+ * A GUARD (coat/guards.h) adds a step too: before its command, or before all
+ * steps if it comes from a marker.
+ *
  * WATCH reads versions and deadlines, which a writing EXEC carries as checks. A
  * read-only EXEC rereads them after its own reads: a key that is the same
  * before and after did not change in between. Its watched keys may therefore be
@@ -28,6 +31,7 @@
 
 #include "node/core/order/message_window.h"
 #include "node/front/redis/across.h"
+#include "node/front/redis/coat/guards.h"
 #include "proto/op/absence.h"
 
 enum redis_phase {
@@ -70,6 +74,10 @@ struct redis_multi {
     /* PUBLISH commands for the leader to send; not in `n_calls` */
     uint32_t n_messages;
     struct message_claim claim; /* of those messages */
+    uint32_t n_guards;    /* guard steps; not in `n_calls` */
+    struct write_guard guard; /* from markers */
+    bool guarded;         /* the first step is that guard */
+    const char *unguardable; /* the error of EXEC if there are markers */
     uint64_t offset;      /* of MULTI in the input, like `c->taken` */
     bool first_reply;     /* no earlier reply was unsent or owed at MULTI */
     unsigned exec_tick;   /* when replies were last held; outlasts the EXEC */
@@ -78,8 +86,8 @@ struct redis_multi {
     struct buf key;       /* routing key */
     struct buf calls;     /* encoded as in `struct exec` */
     struct buf messages;  /* encoded publications not yet in `calls` */
-    /* For each publication in `calls`, a u32 count of the commands before it.
-     * EXEC uses it to omit the publication's result from the reply. */
+    /* For each publication and guard in `calls`, a u32 count of the commands
+     * before it. EXEC uses it to omit that step's result from the reply. */
     struct buf skips;
     /* The queued commands without keys. Each is a u32 count of the commands
      * with keys before it, followed by the command in RESP. Listings are here
@@ -147,6 +155,13 @@ bool redis_multi_is_listing(const struct redis_multi *m,
 /* Appends the queued publications (`messages`) to `calls`, so that the leader
  * publishes them when it commits the transaction. */
 void redis_multi_add_messages(struct redis_multi *m);
+/* Returns the step that makes the leader publish. It borrows `d->value`. */
+struct operation redis_message_step(struct redis *d,
+                                    const struct redis_command *what,
+                                    const struct redis_args *a);
+/* Call at EXEC. Adds the guard step for the markers, unless there are none or
+ * the transaction only reads. Returns a static error, or NULL. */
+const char *redis_multi_guard(struct redis_client *c);
 /* Returns an upper bound on the size of the operation's value. */
 size_t redis_multi_bytes(const struct redis_multi *m);
 /* Returns the size up to which the operation can go to a single group. */

@@ -377,11 +377,13 @@ void redis_batch_answer(struct redis_cmd *cmd)
         r.value = take_answers(b, m->n);
         r.argument = b->published && c->multi->writes ? EXEC_PUBLISHED : 0;
     }
-    if (c->multi->phase != REDIS_CLOSED) {
+    if (c->multi->phase != REDIS_CLOSED || m->n > 1) {
         answer_begin(&array, ANSWER_ARRAY, m->n);
         buf_append(&array, r.value.data, r.value.size);
         r.value = buf_slice(&array);
     }
+    if (c->multi->phase == REDIS_CLOSED && m->n > 1)
+        write_guard_result(&r);
     if (operation_is_write(cmd->op.op))
         redis_count_write(cmd);
     redis_accept_write_reply(cmd, &r);
@@ -403,7 +405,9 @@ void redis_batch_replay(struct redis_cmd *cmd, const struct redis_args *a)
     reader_bytes(&calls, next_member(b)->at);
     if (redis_multi_is_open(cmd->client))
         cmd->what->start(cmd, a);
-    else if (operation_decode(&calls, &cmd->op) == STATUS_OK)
+    else if (operation_decode(&calls, &cmd->op) == STATUS_OK &&
+             (!guard_is_step(&cmd->op) ||
+              operation_decode(&calls, &cmd->op) == STATUS_OK))
         redis_go(cmd, cmd->op.op == OP_EVAL ? redis_answer_script
                                             : redis_answer_call);
 }

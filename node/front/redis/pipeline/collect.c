@@ -44,6 +44,7 @@ struct scan {
     size_t at; /* offset after the current command */
     struct resp_parser parser;
     struct redis_args a;
+    struct redis_unwrapped unwrapped;
     const struct redis_command *what; /* NULL for an invalid command */
     bool in_multi;
     bool aborts; /* the transaction will fail with EXECABORT */
@@ -92,7 +93,9 @@ static enum role role_of(const struct scan *s)
     if (what->flags & REDIS_SCRIPT)
         return redis_eval_has_source(d, what, &s->a) ? ROLE_DATA : ROLE_END;
     if (what->flags & REDIS_PUBLISHES)
-        return ROLE_MESSAGE;
+        return s->a.guard ? ROLE_DATA : ROLE_MESSAGE;
+    if (redis_is_wrapper(what))
+        return s->in_multi ? ROLE_KEYLESS : ROLE_END;
     if (what->now == redis_multi)
         return s->in_multi ? ROLE_END : ROLE_MULTI;
     if (what->now == redis_exec && !s->aborts)
@@ -114,6 +117,8 @@ static enum role scan_next(struct scan *s)
         return ROLE_END;
     s->at += size;
     s->a = (struct redis_args){&s->parser, s->parser.n_args};
+    if (redis_may_wrap(&s->a) && redis_unwrap(s->c, &s->a, &s->unwrapped))
+        return ROLE_END;
     s->what = s->a.n ? redis_command_of(&s->a) : NULL;
     if (s->what && s->what->flags & REDIS_ATTACK)
         return ROLE_END;
@@ -158,6 +163,18 @@ static bool add_key(void *arg, uint32_t place, unsigned use UNUSED)
     return true;
 }
 
+/* Adds the group of an ID, which may be empty, and notes the unit's route. */
+static void add_id(struct unit *u, struct slice id)
+{
+    const struct scan *s = u->scan;
+
+    redis_spread_add(s->c, &u->spread, id);
+    u->step.group = u->spread.group;
+    u->step.several = u->spread.several;
+    u->step.crosses = u->spread.several &&
+                      (s->in_multi || !redis_reads_per_key(s->what));
+}
+
 static void add_data(struct unit *u)
 {
     const struct scan *s = u->scan;
@@ -167,11 +184,8 @@ static void add_data(struct unit *u)
     u->calls++;
     redis_each_key(what, &s->a, room, add_key, u);
     u->step.multi = s->in_multi;
-    u->step.group = u->spread.group;
-    u->step.several = u->spread.several;
-    u->step.crosses = u->spread.several &&
-                      (s->in_multi || !redis_reads_per_key(what));
-    if (what->flags & REDIS_SCRIPT) {
+    add_id(u, s->a.guard ? s->a.guard->id : slice_str(""));
+    if (!what->call) { /* a script, or a guarded message */
         u->step.kind = RULE_SCRIPT;
         u->step.alone |= !u->keys;
         return;
@@ -315,6 +329,8 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
             break;
         if (role == ROLE_DATA)
             add_data(&u);
+        else if (s.what && redis_is_wrapper(s.what))
+            add_id(&u, s.unwrapped.guard.id);
         if (role == ROLE_DATA && is_streamed(s.what, content))
             streamed += MAX_OF(u.keys - keys, 1u);
         if (streamed > STREAMED_KEYS_MAX)
@@ -348,7 +364,7 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
 static void take_queued(struct redis_multi *m, struct redis_batch *b,
                         uint64_t ends)
 {
-    struct batch_member member = {b->ends, ends, m->n_calls,
+    struct batch_member member = {b->ends, ends, m->n_calls + m->n_guards,
                                   (uint32_t)b->calls.size};
 
     if (m->writes && m->n_messages) { /* the leader publishes at commit */
@@ -382,7 +398,8 @@ void batch_collect(struct redis_client *c, struct redis_batch *b)
         if (role == ROLE_DATA || role == ROLE_MESSAGE ||
             (role == ROLE_KEYLESS && s.in_multi && s.what))
             redis_multi_queue(c, s.what, &s.a, &c->door->sink);
-        if (m->spoiled || b->calls.size + m->calls.size > BATCH_BYTES)
+        if (m->spoiled || (role == ROLE_EXEC && redis_multi_guard(c)) ||
+            b->calls.size + m->calls.size > BATCH_BYTES)
             break;
         if (s.in_multi)
             continue;

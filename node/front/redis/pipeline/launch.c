@@ -3,6 +3,7 @@
 #include "node/front/redis/across.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/coat/guards.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/commands/script.h"
@@ -55,7 +56,9 @@ static bool is_alone(struct redis *d, const struct redis_command *what,
 {
     struct call_words w;
 
+    /* A leader sends a guarded message, which others could then overtake. */
     if (what->flags & REDIS_ALONE ||
+        (a->guard && what->flags & REDIS_PUBLISHES) ||
         (what->last < 0 && a->n / (uint32_t)what->step > REDIS_WINDOW))
         return true;
     if (what->flags & REDIS_BLOCKING)
@@ -200,7 +203,8 @@ static struct message_claim claim_of(const struct redis_client *c,
 {
     if (redis_multi_is_open(c) && c->multi->writes)
         return c->multi->claim;
-    return what->flags & REDIS_PUBLISHES && !(c->multi && c->multi->published)
+    return what->flags & REDIS_PUBLISHES && !a->guard &&
+                   !(c->multi && c->multi->published)
                ? redis_publish_claim(a)
                : (struct message_claim){0};
 }
@@ -348,9 +352,11 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
     cmd->buckets = plan.buckets;
     cmd->crosses = plan.crosses;
     c->alone = plan.alone;
-    if (!(what->flags & REDIS_WRITE) && what->start != redis_get)
+    if (!(what->flags & REDIS_WRITE) && what->start != redis_get && !a->guard)
         redis_count_read(cmd); /* redis_go() counts a GET if necessary */
-    if (runs_as_call(what, a))
+    if (a->guard)
+        redis_guard_start(cmd, a);
+    else if (runs_as_call(what, a))
         redis_call(cmd, a);
     else
         what->start(cmd, a);

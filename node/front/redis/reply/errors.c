@@ -11,6 +11,9 @@ enum { WORDS_SHOWN = 128 };
 
 const char redis_no_permission[] = "NOPERM this user has no permissions to "
                                    "access one of the keys used as arguments";
+const char redis_needs_upgrade[] =
+    "ERR not executed: this command is available only after all nodes of the "
+    "cluster have been upgraded: run `coatcheck upgrade`";
 
 bool redis_is(struct slice text, const char *word)
 {
@@ -91,10 +94,13 @@ void redis_status_error(struct buf *out, enum status why)
         redis_error(out, "ERR DB index is out of range");
         return;
     case STATUS_WRONG_VERSION:
-        redis_error(out, "ERR not executed: this command is available only "
-                         "after all nodes of the cluster have been upgraded: "
-                         "run `coatcheck upgrade`");
+        redis_error(out, redis_needs_upgrade);
         return;
+    case STATUS_REUSED:
+    case STATUS_FENCED:
+        snprintf(text, sizeof text, "%s %s", status_name(why),
+                 status_text(why));
+        break;
     case STATUS_CROSS_GROUP:
         redis_error(out,
                     "CROSSSLOT Keys in request don't hash to the same slot");

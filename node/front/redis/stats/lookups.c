@@ -9,6 +9,7 @@
 #include "proto/call/eval.h"
 #include "proto/call/listing.h"
 #include "proto/call/lookups.h"
+#include "proto/op/guard.h"
 
 static void count(struct redis *d, uint64_t keys, uint64_t found)
 {
@@ -104,7 +105,7 @@ static void count_queued(struct redis *d, const struct operation *o,
     struct redis_command_stats *row;
     struct answer_item x;
 
-    if (k ? k->traits & CALL_INTERNAL : !listing)
+    if (guard_is_step(o) || (k ? k->traits & CALL_INTERNAL : !listing))
         return;
     row = redis_command_table_row(&d->stats.commands,
                                   k ? k->name : listing->name);
@@ -156,7 +157,7 @@ count_result(const struct redis_cmd *cmd, const struct operation *o,
                                          is_lookup(o, call_kind_of(o)))))
         count_call(d, o, r->value);
     else if (ok && (o->op == OP_EXEC ||
-                    (o->op == OP_EVAL && (uint8_t)o->argument == EVAL_MULTI)))
+                    (o->op == OP_EVAL && !strcmp(cmd->what->name, "exec"))))
         count_exec(d, o, r->value);
     if (o->flags & OPERATION_PREVIOUS)
         found = r->has_value;
