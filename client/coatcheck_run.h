@@ -105,6 +105,19 @@ enum coat_status coat_run_wait(struct coat_session *session,
                                const struct coat_call *how,
                                struct coat_answer **answer);
 
+/* Add a command on keys to the transaction's current list. Read the `value` of
+ * its result with coat_answer_of(). It does not block, and cannot be a script.
+ *
+ * A command's error undoes the transaction, which ends COAT_WRONG_TYPE or else
+ * COAT_INVALID. The reply's `value` is then that error, as an answer.
+ *
+ * Such a transaction costs as much as one across groups, and ends
+ * COAT_WRONG_VERSION until the cluster has been upgraded to 0.6.0. If it writes
+ * over 128 KiB, a get or expire of a key that was written before or by an
+ * earlier command may end it COAT_TOO_LARGE. */
+void coat_transaction_run(struct coat_transaction *t,
+                          const struct coat_bytes *words, size_t n);
+
 #ifdef __cplusplus
 }
 #endif

@@ -89,33 +89,40 @@ static enum coat_status submit(struct coat_client *c, struct slice *words,
     return rv;
 }
 
+enum status command_words(const struct coat_bytes *words, size_t n,
+                          struct slice **out, const char **why)
+{
+    size_t bytes = 0;
+
+    *out = NULL;
+    if (!n || n > CALL_WORDS_MAX) {
+        *why = "a command must have 1 to 1048576 arguments, including its name";
+        return STATUS_INVALID;
+    }
+    for (size_t i = 0; i < n; i++) {
+        bytes += MIN_OF(words[i].size, (size_t)LARGE_FRAME_PAYLOAD_MAX + 1);
+        if (bytes > LARGE_FRAME_PAYLOAD_MAX) /* reject before copying */
+            return STATUS_VALUE_TOO_LARGE;
+    }
+    /* Enough for every copy that is made before operate_submit() checks. */
+    if (!headroom_for(7 * n * sizeof **out + 6 * bytes))
+        return STATUS_NO_MEMORY;
+    *out = xcalloc(n, sizeof **out);
+    for (size_t i = 0; i < n; i++)
+        (*out)[i] = slice_of(words[i].data, words[i].size);
+    return STATUS_OK;
+}
+
 enum coat_status coat_run(struct coat_client *client,
                           const struct coat_bytes *words, size_t n,
                           const struct coat_call *how, coat_on_reply *on_reply,
                           void *user)
 {
-    enum coat_status rv = COAT_OK;
     struct slice *slices;
-    size_t bytes = 0;
+    enum coat_status rv;
 
     client->why = NULL;
-    if (!n || n > CALL_WORDS_MAX) {
-        client->why = "a command must have 1 to 1048576 arguments, including "
-                      "its name";
-        return COAT_INVALID;
-    }
-    if (!headroom_for(n * sizeof *slices))
-        return COAT_NO_MEMORY;
-    slices = xcalloc(n, sizeof *slices);
-    for (size_t i = 0; i < n && !rv; i++) {
-        slices[i] = slice_of(words[i].data, words[i].size);
-        bytes += MIN_OF(words[i].size, (size_t)LARGE_FRAME_PAYLOAD_MAX + 1);
-        if (bytes > LARGE_FRAME_PAYLOAD_MAX) /* reject before copying */
-            rv = COAT_VALUE_TOO_LARGE;
-    }
-    /* Enough for every copy that is made before operate_submit() checks. */
-    if (!rv && !headroom_for(6 * (bytes + n * sizeof *slices)))
-        rv = COAT_NO_MEMORY;
+    rv = (enum coat_status)command_words(words, n, &slices, &client->why);
     if (!rv)
         rv = submit(client, slices, (uint32_t)n, how, on_reply, user);
     free(slices);

@@ -3,9 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/operate.h"
+#include "client/stream/command.h"
 #include "proto/base/decimal.h"
 #include "proto/base/headroom.h"
+#include "proto/call/calls.h"
 
 struct coat_transaction {
     struct buf compares, lists[2];
@@ -13,6 +14,7 @@ struct coat_transaction {
     unsigned list;      /* the one being filled */
     struct buf key;     /* the fence's, else the first: it finds the group */
     uint64_t fence;     /* 0: none */
+    uint32_t flags;     /* of the operation */
     enum status failed; /* what coat_transact will say, */
     const char *why;    /* ... and why, or NULL */
 };
@@ -161,6 +163,7 @@ void coat_transaction_if_fence(struct coat_transaction *t,
         return;
     }
     t->fence = fence;
+    t->flags |= OPERATION_IF_FENCE;
     buf_clear(&t->key);
     buf_append(&t->key, key.data, key.size);
 }
@@ -237,6 +240,30 @@ void coat_transaction_expire(struct coat_transaction *t, struct coat_bytes key,
     add(t, &o, key, with);
 }
 
+void coat_transaction_run(struct coat_transaction *t,
+                          const struct coat_bytes *words, size_t n)
+{
+    struct slice *slices;
+    struct buf value = {0};
+    struct operation o;
+
+    if (t->failed || (t->failed = command_words(words, n, &slices, &t->why)))
+        return;
+    const struct call_words w = {call_kind_named(slices[0]), slices,
+                                 (uint32_t)n};
+    if (!w.kind) {
+        refuse(t, "a transaction takes only commands on keys, and no scripts");
+    } else if (!call_arity_fits(w.kind, w.n)) {
+        refuse(t, "wrong number of arguments for this command");
+    } else {
+        call_encode(&w, 0, &value, &o);
+        add(t, &o, COAT_BYTES(o.key.data, o.key.size), NULL);
+        t->flags |= OPERATION_ANY_GROUP;
+    }
+    buf_release(&value);
+    free(slices);
+}
+
 enum coat_status coat_transact(struct coat_client *client,
                                const struct coat_transaction *t,
                                const struct coat_call *how,
@@ -244,8 +271,7 @@ enum coat_status coat_transact(struct coat_client *client,
 {
     struct buf value = {0};
     struct operation o = {.op = OP_TRANSACT, .key = buf_slice(&t->key),
-                          .flags = t->fence ? OPERATION_IF_FENCE : 0,
-                          .fence = t->fence};
+                          .flags = t->flags, .fence = t->fence};
     enum coat_status rv;
 
     client->why = t->why;

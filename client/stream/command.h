@@ -20,6 +20,11 @@ struct command_request {
     uint32_t n;
 };
 
+/* Checks a caller's command, and gives an array that borrows its words, or
+ * NULL. May set `*why`. Defined in run.c. */
+enum status command_words(const struct coat_bytes *words, size_t n,
+                          struct slice **out, const char **why);
+
 /* Submits the command, like coat_run(). */
 enum coat_status command_submit(struct coat_client *c,
                                 const struct command_request *q,

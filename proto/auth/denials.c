@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "proto/call/call_keys.h"
 #include "proto/call/function.h"
 #include "proto/op/flushdb.h"
 #include "proto/op/keyspace.h"
@@ -64,6 +65,8 @@ static const char *for_key(const struct holder *h, const struct operation *o)
     return either(named(h, equivalent(o)), reveals ? named(h, "get") : NULL);
 }
 
+static const char *for_call(const struct holder *h, const struct operation *o);
+
 static const char *for_transaction(const struct holder *h, struct slice value)
 {
     const char *denied = NULL;
@@ -81,7 +84,9 @@ static const char *for_transaction(const struct holder *h, struct slice value)
     for (unsigned i = 0; i < t.n_then + t.n_else; i++) {
         if (operation_decode(&t.operations, &inner) != STATUS_OK)
             return "exec";
-        denied = either(denied, for_key(h, &inner));
+        denied = either(denied, operation_has_calls(inner.op)
+                                    ? for_call(h, &inner)
+                                    : for_key(h, &inner));
         padding &= inner.flags == OPERATION_META || is_void(&inner);
     }
     /* Allow given_up_void_of(), which always fails and returns nothing. */

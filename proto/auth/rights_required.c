@@ -3,6 +3,7 @@
 
 #include "proto/auth/channel_rules.h"
 #include "proto/base/glob.h"
+#include "proto/call/call_keys.h"
 #include "proto/call/calls.h"
 #include "proto/call/eval.h"
 #include "proto/call/exec.h"
@@ -113,6 +114,9 @@ static enum lack for_compare(const struct holder *h, uint64_t keyspace,
                : for_key(h, RIGHT_READ, keyspace, c->key);
 }
 
+static enum lack for_calls(const struct holder *h, uint64_t keyspace,
+                           const struct operation *o);
+
 /* Checks the comparisons and both branches of a transaction, whichever will
  * run. The operation's own key matters only with a fencing token; otherwise it
  * is just for routing. */
@@ -133,9 +137,9 @@ static enum lack for_transaction(const struct holder *h, uint64_t keyspace,
                    ? for_compare(h, keyspace, &c)
                    : LACK_ADMIN;
     for (unsigned i = 0; i < t.n_then + t.n_else && !lack; i++)
-        lack = operation_decode(&t.operations, &inner) == STATUS_OK
-                   ? for_keys(h, keyspace, &inner)
-                   : LACK_ADMIN;
+        lack = operation_decode(&t.operations, &inner) ? LACK_ADMIN
+               : operation_has_calls(inner.op) ? for_calls(h, keyspace, &inner)
+                                               : for_keys(h, keyspace, &inner);
     /* An empty transaction still adds a log entry, so it requires WRITE. */
     return lack || t.n_compares + t.n_then + t.n_else
                ? lack

@@ -3,6 +3,7 @@
 
 #include "proto/call/answer.h"
 #include "proto/call/call_flags.h"
+#include "proto/call/call_keys.h"
 #include "proto/call/call_names.h"
 #include "proto/call/exec.h"
 #include "proto/op/round.h"
@@ -152,7 +153,22 @@ static bool transaction_adds(struct slice value)
     if (transaction_decode(value, &t) != STATUS_OK)
         return true;
     while (operation_decode(&t.operations, &inside) == STATUS_OK)
-        if (operation_is(inside.op, KIND_ADDS))
+        if (inside.op == OP_CALL ? call_adds(&inside)
+                                 : operation_is(inside.op, KIND_ADDS))
+            return true;
+    return false;
+}
+
+bool transaction_has_calls(const struct operation *o)
+{
+    struct operation inside;
+    struct transaction t;
+
+    if (o->op != OP_TRANSACT || !(o->flags & OPERATION_ANY_GROUP) ||
+        transaction_decode(o->value, &t) != STATUS_OK)
+        return false;
+    while (operation_decode(&t.operations, &inside) == STATUS_OK)
+        if (operation_has_calls(inside.op))
             return true;
     return false;
 }

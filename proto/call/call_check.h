@@ -21,6 +21,10 @@ bool call_may_be_long(const struct operation *o);
  * while the disk is nearly full. */
 bool operation_adds(const struct operation *o);
 
+/* Returns true for a TRANSACT whose lists have Redis commands. Only a
+ * coordinator runs one, so it must have OPERATION_ANY_GROUP. */
+bool transaction_has_calls(const struct operation *o);
+
 /* Returns true if the Redis command consumes or trims a stream. A request whose
  * writes are all of this kind may exceed its keyspace's byte limit by
  * KEYSPACE_OVERDRAFT_BYTES. */

@@ -212,13 +212,19 @@ enum status transaction_decode(struct slice value, struct transaction *out)
     return STATUS_OK;
 }
 
+static bool visit_own(const struct operation *o, operation_key *visit,
+                      void *arg)
+{
+    if (operation_has_calls(o->op))
+        return operation_named_keys(o, visit, arg);
+    return visit(arg, o->key) &&
+           (!operation_has_target(o->op) || visit(arg, o->value));
+}
+
 static bool visit_one(const struct operation *o, operation_key *visit,
                       void *arg)
 {
-    if (!operation_is_write(o->op))
-        return true;
-    return visit(arg, o->key) &&
-           (!operation_has_target(o->op) || visit(arg, o->value));
+    return !operation_is_write(o->op) || visit_own(o, visit, arg);
 }
 
 bool operation_written_keys(const struct operation *o, operation_key *visit,
@@ -243,13 +249,6 @@ bool operation_written_keys(const struct operation *o, operation_key *visit,
             return false;
     }
     return true;
-}
-
-static bool visit_own(const struct operation *o, operation_key *visit,
-                      void *arg)
-{
-    return visit(arg, o->key) &&
-           (!operation_has_target(o->op) || visit(arg, o->value));
 }
 
 bool operation_keys(const struct operation *o, operation_key *visit, void *arg)

@@ -333,11 +333,14 @@ bool operation_fits_limit(const struct operation *o, struct value_limit limit)
 
 /* ---- transactions ---- */
 
-static enum status check_inside(const struct operation *o, const char **why)
+/* Only a coordinator runs Redis commands, so no log has them here. */
+static enum status check_inside(const struct operation *o, bool any_group,
+                                const char **why)
 {
+    const bool is_command = (o->op == OP_CALL || o->op == OP_LOOK) && !o->flags;
     enum status st;
 
-    if (operation_is(o->op, KIND_ALONE)) {
+    if (operation_is(o->op, KIND_ALONE) && !(is_command && any_group)) {
         *why = "an operation is not allowed in a transaction";
         return STATUS_INVALID;
     }
@@ -389,7 +392,7 @@ static enum status check_transact(const struct operation *o, const char **why)
         struct operation inside;
         st = operation_decode(&t.operations, &inside);
         if (st == STATUS_OK)
-            st = check_inside(&inside, why);
+            st = check_inside(&inside, o->flags & OPERATION_ANY_GROUP, why);
         if (st != STATUS_OK)
             return st;
     }
@@ -495,6 +498,8 @@ unsigned operation_level(const struct operation *o)
     if (operation_guards(o) &
         (o->op == OP_EVAL || o->op == OP_CALL ? GUARDS : OPERATION_ONCE))
         return LEVEL_OF_GUARDS;
+    if (transaction_has_calls(o))
+        return LEVEL_OF_CALLS_IN_TRANSACTIONS;
     return o->op == OP_EXEC && exec_decode(o->value, &e) == STATUS_OK &&
                    e.flags & EXEC_LEVEL_11
                ? SINCE_11

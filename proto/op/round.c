@@ -72,8 +72,9 @@ bool round_is_needed(const uint32_t *owner, uint32_t keyspace,
 {
     struct spread x = {owner, keyspace, 0};
 
-    return !keyspace_is_together(keyspace) &&
-           !operation_keys(o, is_with_others, &x);
+    return transaction_has_calls(o) ||
+           (!keyspace_is_together(keyspace) &&
+            !operation_keys(o, is_with_others, &x));
 }
 
 bool round_supports(const struct operation *o)

@@ -18,12 +18,12 @@ static bool always(const struct doing *d UNUSED,
 
 /* ---- keys ---- */
 
-/* Returns true for a GET, and for the no-op that cancels an abandoned write
+/* Returns true for a read, and for the no-op that cancels an abandoned write
  * (proto/given_up.h). */
 static bool changes_nothing(const struct doing *d UNUSED,
                             const struct operation *o)
 {
-    return o->op == OP_GET ||
+    return o->op == OP_GET || o->op == OP_LOOK ||
            (o->op == OP_DELETE && o->flags == OPERATION_IF_VERSION &&
             o->if_version == UINT64_MAX);
 }

@@ -4,7 +4,11 @@
  * the coordinator's current pass. The resulting changes then become calls
  * (Redis commands) for the keys' groups. A key gets its version only when its
  * group commits, so the reply has marks (proto/op/round.h) for the keys that
- * the transaction wrote. Below level 11, it has version 0 for them. */
+ * the transaction wrote. Below level 11, it has version 0 for them.
+ *
+ * A transaction with Redis commands runs only here. Its conditions, and each
+ * stretch of native operations, are a PART, which is applied as above. Commands
+ * run between the parts, on the same scratch host. */
 #include "node/machine/txn/txn_private.h"
 
 #include <assert.h>
@@ -15,6 +19,8 @@
 #include "node/machine/calls/assign.h"
 #include "node/machine/flat_record.h"
 #include "node/machine/machine.h"
+#include "proto/call/call_check.h"
+#include "proto/call/call_keys.h"
 #include "proto/levels.h"
 
 #define OWN_INDEX (UINT64_C(1) << 52) /* above any real log index */
@@ -232,11 +238,12 @@ static uint64_t final_mark(struct private_machine *a, const struct operation *o,
     for (unsigned i = a->step.n_made; i-- > 0;)
         if (made[i].kind != CHANGE_DEED && slice_equal(made[i].key, key))
             return marks[i];
-    return split_mark(a->x, key); /* it has deleted an absent key */
+    /* It has deleted an absent key, or an earlier part has written it. */
+    return split_mark(a->x, key);
 }
 
-/* Replaces OWN_VERSION in the replies by marks, or by 0 if `marks` is NULL.
- * Returns the first replacement. */
+/* Replaces the versions of written keys in the replies by marks, or by 0 if
+ * `marks` is NULL. Returns the first replacement. */
 static uint64_t replace_versions(struct private_machine *a,
                                  const struct operation *o,
                                  const uint64_t *marks, struct buf *replies)
@@ -252,10 +259,14 @@ static uint64_t replace_versions(struct private_machine *a,
         if ((i < t.n_then) != replies->data[0])
             continue;
         uint8_t *version = replies->data + at + 4 + REPLY_VERSION_AT;
-        if (get_u64(version) == OWN_VERSION) {
+        const bool is_earlier = get_u64(version) == SCRATCH_HOST_VERSION;
+        if (is_earlier || get_u64(version) == OWN_VERSION) {
             put_u64(version, marks ? final_mark(a, &inner, marks) : 0);
             first = first ? first : get_u64(version);
         }
+        /* Segments may commit apart, and any of them may have the write. */
+        if (is_earlier && version_mark_decode(get_u64(version)).segment)
+            script_context_stop(&a->x->context, STATUS_TOO_LARGE, NULL);
         at += 4 + get_u32(replies->data + at);
     }
     return first;
@@ -277,8 +288,9 @@ static bool orders_versions(const struct operation *o)
     return false;
 }
 
-bool transact_run(struct pass *x, const struct operation *o, struct buf *value,
-                  struct operation_reply *reply)
+/* Like transact_run(), without commands. `value` must be empty. */
+static bool run_part(struct pass *x, const struct operation *o,
+                     struct buf *value, struct operation_reply *reply)
 {
     struct private_machine *a = xmalloc(sizeof *a);
     struct result result = {0};
@@ -297,10 +309,10 @@ bool transact_run(struct pass *x, const struct operation *o, struct buf *value,
     reply->version = 0;
     buf_append(value, reply->value.data, reply->value.size);
     /* The version of a key that an earlier transaction of the round has written
-     * is not known yet. */
-    known = !reports(value, SCRATCH_HOST_VERSION) &&
-            !(a->meets_written && orders_versions(o));
-    wrote = reports(value, OWN_VERSION);
+     * is not known yet. In the first one, such a write is its own. */
+    wrote = reports(value, SCRATCH_HOST_VERSION);
+    known = !(wrote && x->place) && !(a->meets_written && orders_versions(o));
+    wrote = known && (wrote || reports(value, OWN_VERSION));
     x->marks |= wrote && txn_run_has_level(x->r, LEVEL_OF_COMMIT_VERSIONS);
     if (o->flags & OPERATION_IF_FENCE && result.status != STATUS_FENCED)
         present_fence(a, o);
@@ -313,12 +325,170 @@ bool transact_run(struct pass *x, const struct operation *o, struct buf *value,
     }
     if (wrote)
         reply->version = replace_versions(a, o, marks, value);
-    if (reply->version)
-        buf_u64(value, x->r->seed);
     free(marks);
     machine_step_release(&a->step);
     machine_release(&a->machine);
     buf_release(&entry);
     free(a);
+    return known;
+}
+
+/* ---- with Redis commands ---- */
+
+/* Runs the fence and the compares of `o`, which is `t`. */
+static bool run_conditions(struct pass *x, const struct operation *o,
+                           const struct transaction *t, struct buf *value,
+                           struct operation_reply *reply)
+{
+    const struct compare always = {COMPARE_VERSION, RELATION_NOT_EQUAL, o->key,
+                                   OWN_VERSION};
+    struct operation part = *o;
+    struct buf bytes = {0};
+    bool known;
+
+    transaction_begin(&bytes, MAX_OF(t->n_compares, 1u), 0, 0);
+    buf_append(&bytes, t->compares.at,
+               (size_t)(t->operations.at - t->compares.at));
+    if (!t->n_compares) /* an empty transaction is invalid */
+        transaction_compare_encode(&bytes, &always);
+    part.value = buf_slice(&bytes);
+    known = run_part(x, &part, value, reply);
+    buf_release(&bytes);
+    return known;
+}
+
+/* Moves the leading native operations of `list`, at most `most`, into a new
+ * transaction. Returns their number. */
+static unsigned take_part(struct reader *list, unsigned most, struct buf *part)
+{
+    struct reader next = *list;
+    struct operation o;
+    unsigned n = 0;
+
+    buf_clear(part);
+    transaction_begin(part, 0, 0, 0);
+    for (; n < most && !operation_decode(&next, &o) &&
+           !operation_has_calls(o.op);
+         n++, *list = next)
+        operation_encode(&o, part);
+    put_u16(part->data + 2, (uint16_t)n);
+    return n;
+}
+
+/* Runs the next command of `list`. If it fails, `answer` has its error. */
+static struct operation_reply run_command(struct pass *x, struct reader *list,
+                                          struct buf *answer)
+{
+    struct script_context *c = &x->context;
+    struct operation_reply r = {.has_value = true, .clock = c->clock_ms};
+    const struct slice code = slice_str("WRONGTYPE");
+    const uint32_t writes = x->calls;
+    struct answer_item item = {0};
+    struct buf room = {0};
+    struct call_words w;
+    struct operation o;
+
+    if (operation_decode(list, &o) || call_decode(&o, &room, &w))
+        assert(!"a command that was not checked");
+    script_context_call(c, &w, (uint32_t)rng_next(&c->rng), answer);
+    buf_release(&room);
+    r.value = buf_slice(answer);
+    struct reader in = reader_of(r.value);
+    if (!answer_read(&in, &item) && item.kind == ANSWER_ERROR)
+        r.status = slice_equal(slice_of(item.bytes.data,
+                                        MIN_OF(item.bytes.size, code.size)),
+                               code)
+                       ? STATUS_WRONG_TYPE
+                       : STATUS_INVALID;
+    else if (x->calls != writes)
+        r.version = split_mark(x, o.key);
+    return r;
+}
+
+/* Runs `n` operations, and appends their replies to `value`. If one fails,
+ * `value` and `reply` become its own. */
+static bool run_list(struct pass *x, struct reader list, unsigned n,
+                     struct buf *value, struct operation_reply *reply)
+{
+    struct operation o = {.op = OP_TRANSACT,
+                          .key = x->r->tasks[x->task].operation->key};
+    struct buf part = {0}, out = {0};
+    bool known = true;
+
+    for (unsigned place = 0; place < n && known && !reply->status &&
+                             script_context_may_continue(&x->context);) {
+        const unsigned natives = take_part(&list, n - place, &part);
+        struct operation_reply r;
+        buf_clear(&out);
+        o.value = buf_slice(&part);
+        if (natives)
+            known = run_part(x, &o, &out, &r);
+        else
+            r = run_command(x, &list, &out);
+        if (r.status || x->context.stop) {
+            *reply = r;
+            reply->argument += place;
+            buf_clear(value);
+            buf_append(value, out.data, out.size);
+        } else if (natives) {
+            buf_append(value, out.data + 4, out.size - 4);
+        } else {
+            buf_u32(value, (uint32_t)operation_reply_bytes(&r));
+            operation_reply_encode(&r, value);
+        }
+        reply->version = reply->version ? reply->version : r.version;
+        if (value->size > VALUE_BYTES_MAX)
+            script_context_too_large(&x->context);
+        place += MAX_OF(natives, 1u);
+    }
+    buf_release(&part);
+    buf_release(&out);
+    return known;
+}
+
+static bool run_with_commands(struct pass *x, const struct operation *o,
+                              struct buf *value, struct operation_reply *reply)
+{
+    struct operation skipped;
+    struct transaction t;
+    struct buf unused = {0};
+
+    if (transaction_decode(o->value, &t) != STATUS_OK)
+        assert(!"a transaction that was not checked");
+    x->marks = true;
+    if (!run_conditions(x, o, &t, value, reply))
+        return false;
+    if (reply->status || x->context.stop)
+        return true;
+    const bool holds = value->data[0];
+    const unsigned n = holds ? t.n_then : t.n_else;
+    struct reader list = t.operations;
+    for (unsigned i = 0; !holds && i < t.n_then; i++)
+        (void)operation_decode(&list, &skipped);
+    put_u16(value->data + 2, (uint16_t)n);
+    if (!run_list(x, list, n, value, reply))
+        return false;
+    if (!reply->status || x->context.stop)
+        return true;
+    /* Undo all but the fence, which counts whatever comes of it. */
+    deferred_send_all(x);
+    split_finish(x);
+    split_rollback(x);
+    scratch_host_undo_script(x->context.scratch);
+    if (o->flags & OPERATION_IF_FENCE)
+        run_conditions(x, o, &t, &unused, &(struct operation_reply){0});
+    buf_release(&unused);
+    return true;
+}
+
+bool transact_run(struct pass *x, const struct operation *o, struct buf *value,
+                  struct operation_reply *reply)
+{
+    const bool known = transaction_has_calls(o)
+                           ? run_with_commands(x, o, value, reply)
+                           : run_part(x, o, value, reply);
+
+    if (reply->version)
+        buf_u64(value, x->r->seed);
     return known;
 }

@@ -571,8 +571,8 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
     r->done = x->task + 1;
     if (t->verdict != TASK_DECIDED)
         return true;
-    t->denied = c->denied | (unsigned)(reply.has_value ? reply.argument : 0);
-    reply.argument = reply.has_value ? 0 : reply.argument;
+    t->denied = c->denied | (unsigned)(reply.status ? 0 : reply.argument);
+    reply.argument = reply.status ? reply.argument : 0;
     reply.value = buf_slice(answer);
     operation_reply_encode(&reply, &t->exec);
     x->place++;

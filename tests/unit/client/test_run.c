@@ -188,4 +188,38 @@ TEST(commands_take_keys_of_any_groups)
     coat_disconnect(s);
 }
 
+/* Breaks if keys of one group do not reach the coordinator, if a result lacks
+ * its version, or if an error is not explained. */
+TEST(a_transaction_includes_commands)
+{
+    struct coat_session *s = connect_to_node();
+    const struct coat_call latest = {.consistency = COAT_LINEARIZABLE};
+    struct coat_transaction *t = coat_transaction_new();
+    const struct coat_reply *r;
+    struct coat_reply results[2];
+    struct coat_answer *a;
+
+    coat_transaction_if_version(t, W("{t}order"), COAT_EQUAL, 0);
+    coat_transaction_set(t, W("{t}order"), W("paid"), NULL);
+    coat_transaction_run(t, WORDS(W("RPUSH"), W("{t}outbox"), W("mail")));
+    coat_transaction_else(t);
+    coat_transaction_run(t, WORDS(W("LPOP"), W("{t}outbox")));
+    coat_transaction_run(t, WORDS(W("LLEN"), W("{t}order")));
+    assert_int_equal(coat_transact_wait(s, t, NULL, &r), COAT_OK);
+    assert_int_equal(coat_transaction_results(r->value, NULL, results, 2), 2);
+    assert_int_equal((a = coat_answer_of(results[1].value))->integer, 1);
+    coat_answer_free(a);
+    assert_int_equal(coat_transact_wait(s, t, NULL, &r), COAT_WRONG_TYPE);
+    assert_int_equal(r->number, 1);
+    assert_int_equal((a = coat_answer_of(r->value))->kind, COAT_ANSWER_ERROR);
+    coat_answer_free(a);
+    assert_int_equal(coat_look_wait(s, W("{t}outbox"), &latest, &r), COAT_OK);
+    assert_int_equal(r->version, results[1].version);
+    assert_int_equal(r->version, results[0].version);
+    coat_transaction_run(t, WORDS(W("EVAL"), W("return 1"), W("0")));
+    assert_int_equal(coat_transact_wait(s, t, NULL, &r), COAT_INVALID);
+    coat_transaction_free(t);
+    coat_disconnect(s);
+}
+
 TEST_GROUP(start, stop)

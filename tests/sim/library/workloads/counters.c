@@ -1,10 +1,12 @@
 /* counters.c - pipelines of increments of a few shared keys. Some are
- * transactions, which also increment a total in another slot.
+ * transactions, which also increment a total in another slot. At the highest
+ * level, they push to an outbox too, and some are undone by a later failure.
  *
  * An increment runs once if it succeeds, at most once if it ends UNKNOWN, and
  * otherwise never. Results follow real time, and the order on each lane. A
  * transaction names its first failed condition, also in a cached reply.
- * Versions grow with the results, and are those that a read finds. */
+ * Versions grow with the results, and are those that a read finds. The outbox
+ * has one element for each increment of the total, in the same order. */
 #include "tests/sim/library/program.h"
 
 #include "proto/levels.h"
@@ -18,7 +20,7 @@ static struct increment {
     int64_t floor; /* the highest result when it was submitted */
     int64_t result;
 } calls[CALLS_MAX];
-static unsigned n_calls;
+static unsigned n_calls, total;
 
 static struct counter {
     unsigned done, unknown;
@@ -41,6 +43,25 @@ static void note_result(unsigned k, int64_t n, uint64_t version)
     c->done++;
 }
 
+static bool has_outbox(void)
+{
+    return apps.trial->c.initial->level >= LEVEL_OF_CALLS_IN_TRANSACTIONS;
+}
+
+static bool is_undone(uint64_t number)
+{
+    return calls[number].is_transaction && has_outbox() && number % 7 == 0;
+}
+
+static int64_t integer_in(struct coat_bytes value)
+{
+    struct coat_answer *answer = coat_answer_of(value);
+    const int64_t n = answer ? answer->integer : -1;
+
+    coat_answer_free(answer);
+    return n;
+}
+
 /* The conditions of a transaction fail from this index on. */
 static int first_failure(uint64_t number)
 {
@@ -61,21 +82,28 @@ static void on_reply(struct program *p UNUSED, const struct coat_reply *r,
                      uint64_t number)
 {
     struct increment *x = &calls[number];
-    struct coat_reply results[2];
+    struct coat_reply results[3];
     uint64_t version = r->version;
 
+    if (is_undone(number) && !r->status)
+        app_fail("a transaction survives its failed operation");
+    if (is_undone(number))
+        return;
     counters[x->key].unknown += is_unknown(r->status);
     counters[TOTAL].unknown += is_unknown(r->status) && x->is_transaction;
     if (r->status)
         return;
     x->result = r->number;
     if (x->is_transaction) {
-        if (coat_transaction_results(r->value, NULL, results, 2) != 2)
+        const int n = 2 + has_outbox();
+        if (coat_transaction_results(r->value, NULL, results, 3) != n)
             app_fail("a transaction lacks its results");
+        if (has_outbox() && integer_in(results[1].value) != results[2].number)
+            app_fail("the outbox is out of step with the total");
         check_condition(r, number);
         x->result = results[0].number;
         version = results[0].version;
-        note_result(TOTAL, results[1].number, results[1].version);
+        note_result(TOTAL, results[n - 1].number, results[n - 1].version);
     }
     note_result(x->key, x->result, version);
     if (x->result <= x->floor)
@@ -86,6 +114,9 @@ static void submit(struct program *p, unsigned k, bool is_transaction)
 {
     const struct coat_call how = program_options();
     const struct coat_bytes key = text_of("counter%u", k);
+    const struct coat_bytes push[] = {COAT_STR("RPUSH"), COAT_STR("outbox"),
+                                      key};
+    const struct coat_write if_absent = {.flags = COAT_IF_ABSENT};
     void *call = program_call(p, on_reply, n_calls);
     struct coat_transaction *t;
 
@@ -107,7 +138,11 @@ static void submit(struct program *p, unsigned k, bool is_transaction)
             COAT_STR("no number"));
     for (unsigned list = 0; list < 2; list++) {
         coat_transaction_incr(t, key, 1, NULL);
+        if (has_outbox())
+            coat_transaction_run(t, push, ARRAY_LEN(push));
         coat_transaction_incr(t, text_of("counter%u", TOTAL), 1, NULL);
+        if (is_undone(n_calls - 1))
+            coat_transaction_delete(t, key, &if_absent);
         coat_transaction_else(t);
     }
     program_submitted(coat_transact(p->client, t, &how, program_replied, call));
@@ -130,6 +165,7 @@ static void on_count(struct program *p UNUSED, const struct coat_reply *r,
     const unsigned n = number_in(r->value);
     uint64_t before = 0;
 
+    total = k == TOTAL ? n : total;
     if (n < c->done || n < c->highest || n > c->done + c->unknown)
         app_fail("counter %u is %u after %u increments and %u unknown ones",
                  (unsigned)k, n, c->done, c->unknown);
@@ -140,6 +176,13 @@ static void on_count(struct program *p UNUSED, const struct coat_reply *r,
             app_fail("counter %u had a wrong version at %u", (unsigned)k, i);
         before = MAX_OF(before, version);
     }
+}
+
+static void on_outbox(struct program *p UNUSED, const struct coat_reply *r,
+                      uint64_t tag UNUSED)
+{
+    if (integer_in(r->value) != (has_outbox() ? total : 0))
+        app_fail("the outbox differs from the total of %u", total);
 }
 
 static void check(struct program *p)
@@ -156,6 +199,8 @@ static void check(struct program *p)
     for (unsigned k = 0; k <= TOTAL; k++)
         program_submitted(coat_get(p->client, text_of("counter%u", k), NULL,
                                    THEN(p, on_count, k)));
+    program_wait(p);
+    program_run(p, on_outbox, 0, "LLEN outbox");
     program_wait(p);
 }
 

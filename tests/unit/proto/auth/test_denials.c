@@ -110,6 +110,12 @@ TEST(transactions_are_checked_but_voids_pass)
                      &room);
     o.value = buf_slice(&room);
     assert_string_equal(denials_operation(h, &o), "del");
+    buf_clear(&room);
+    transaction_begin(&room, 0, 0, 1);
+    operation_encode(&(struct operation){.op = OP_CALL, .argument = CALL_RPUSH},
+                     &room);
+    o.value = buf_slice(&room);
+    assert_string_equal(denials_operation(h, &o), "rpush");
     set.flags = OPERATION_PREVIOUS;
     assert_string_equal(denials_operation(h, &set), "get");
     buf_release(&room);

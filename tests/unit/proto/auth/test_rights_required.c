@@ -107,13 +107,19 @@ TEST(each_key_of_a_call_counts)
         {"sort r store r", LACK_WRITE},     {"sort_ro r get x*", LACK_READ},
         {"lmpop 0 b left", LACK_WRITE},     {"object help", LACK_NOTHING}};
     const struct holder *h = rights_holder(table, slice_str("anna"));
-    struct buf room = {0};
+    struct buf room = {0}, list = {0};
     struct operation o;
 
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         o = sample_call(cases[i].line, &room);
         assert_int_equal(rights_lack_for(h, 0, &o), cases[i].lack);
+        buf_clear(&list);
+        transaction_begin(&list, 0, 0, 1);
+        operation_encode(&o, &list);
+        assert_int_equal(lack("anna", OP_TRANSACT, "x", buf_slice(&list), 0),
+                         cases[i].lack);
     }
+    buf_release(&list);
     o = sample_call("get x", &room);
     o.key = slice_str("b");
     assert_int_equal(rights_lack_for(h, 0, &o), LACK_READ);

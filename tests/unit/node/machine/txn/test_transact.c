@@ -186,3 +186,95 @@ ROUNDS_TEST(its_fence_holds_within_and_after_the_round)
     assert_int_equal(reply_of(0).status, STATUS_FENCED);
     assert_true(rig_holds(rig_of("a"), "a", "1"));
 }
+
+/* ---- with Redis commands ---- */
+
+static struct operation command(const char *line)
+{
+    static struct buf rooms[8];
+    static unsigned next;
+
+    return typed_call(line, &rooms[next++ % ARRAY_LEN(rooms)]);
+}
+
+static struct operation_reply result_of(unsigned task, unsigned place)
+{
+    struct reader r = reader_of(reply_of(task).value);
+    struct operation_reply result;
+
+    reader_u32(&r);
+    do
+        assert_false(
+            operation_reply_decode(reader_bytes(&r, reader_u32(&r)), &result));
+    while (place--);
+    return result;
+}
+
+ROUNDS_TEST(commands_and_operations_see_each_other)
+{
+    const struct operation v[] = {
+        OP(SET, "a", "1"), command("incrby a 4"), OP(GET, "a", ""),
+        OP(APPEND, "a", "0"), command("rpush b x"),
+        OP(EXPIRE, "b", "", .flags = OPERATION_TTL, .expire = 70),
+        command("pttl b")};
+
+    add(transaction(NULL, 0, v, ARRAY_LEN(v)));
+    round_run();
+    assert_true(slice_equal(result_of(0, 2).value, slice_str("5")));
+    for (unsigned i = 0; i < ARRAY_LEN(v); i++)
+        assert_int_equal(version_is_mark(result_of(0, i).version), i < 6);
+    assert_int_equal(reply_of(0).version, result_of(0, 0).version);
+    assert_int_not_equal(result_of(0, 0).version, result_of(0, 4).version);
+    assert_int_equal(result_of(0, 4).version, result_of(0, 5).version);
+    assert_string_equal(across("get a; lrange b 0 -1; pttl b"), "['50' ['x'] 70]");
+}
+
+/* Breaks if another transaction's write gets this one's version. */
+ROUNDS_TEST(only_the_first_transaction_reads_a_version_after_a_command)
+{
+    const struct operation v[] = {command("rpush b x"), OP(GET, "a", "")};
+
+    add_line("set a 1");
+    add(transaction(NULL, 0, v, ARRAY_LEN(v)));
+    round_run();
+    assert_int_equal(w.tasks[1].verdict, TASK_DEFERRED);
+    assert_string_equal(across("llen b"), "0");
+}
+
+ROUNDS_TEST(a_failure_undoes_all_but_the_fence)
+{
+    const struct {
+        struct operation last;
+        enum status status;
+    } ways[] = {{command("sadd b x"), STATUS_WRONG_TYPE},
+                {command("lset b 5 x"), STATUS_INVALID},
+                {OP(INCR, "a", "", .argument = 1), STATUS_NOT_A_NUMBER}};
+
+    for (unsigned i = 0; i < ARRAY_LEN(ways); i++) {
+        const struct operation v[] = {OP(SET, "a", "v"), command("rpush b x"),
+                                      OP(GET, "c", ""), ways[i].last};
+        add(transaction(NULL, 10 + i, v, ARRAY_LEN(v)));
+        add_line("exists a b");
+        round_run();
+        assert_int_equal(reply_of(0).status, ways[i].status);
+        assert_int_equal(reply_of(0).argument, 3);
+        assert_int_equal(reply_of(0).version, 0);
+        assert_int_equal(answer_is_whole(reply_of(0).value), i < 2);
+        assert_string_equal(said(1), "0");
+        add(transaction(NULL, 9 + i, v, 2));
+        round_run();
+        assert_int_equal(reply_of(0).status, STATUS_FENCED);
+        assert_string_equal(across("exists a b"), "0");
+    }
+}
+
+/* No state machine may meet one, and no node of the last release. */
+ROUNDS_TEST(commands_need_the_coordinator_and_level_11)
+{
+    const struct operation push = command("rpush b x");
+    struct operation o = transaction(NULL, 0, &push, 1);
+
+    assert_int_equal(operation_check(&o, NULL), STATUS_INVALID);
+    o.flags = OPERATION_ANY_GROUP;
+    assert_int_equal(operation_level(&o), 11);
+}
