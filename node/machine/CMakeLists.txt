@@ -9,6 +9,7 @@ add_library(coat_machine STATIC
   calls/script/script_run.c calls/script/script_scan.c calls/script/script_store.c
   calls/script/library_set.c calls/script/library_store.c calls/scratch_trees.c
   calls/script/script_flush.c
+  calls/script/script_guard.c
   collection/collection.c collection/packed.c collection/page.c
   collection/bulk.c collection/deadline_index.c collection/field_deadlines.c
   collection/paged.c collection/pager.c collection/tree.c

@@ -73,7 +73,8 @@ static bool allow_steps(const struct holder *h, struct slice steps)
     bool may = true;
 
     while (may && operation_decode(&r, &o) == STATUS_OK)
-        if (o.op != OP_EVAL && call_kind_of(&o) == call_kind(CALL_MESSAGE))
+        if (o.op != OP_EVAL && o.op != OP_GET &&
+            call_kind_of(&o) == call_kind(CALL_MESSAGE))
             may = call_decode(&o, &room, &w) == STATUS_OK &&
                   channel_rules_allow(h, w.words[2], false);
     buf_release(&room);

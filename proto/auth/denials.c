@@ -6,8 +6,8 @@
 #include "proto/call/call_keys.h"
 #include "proto/call/function.h"
 #include "proto/op/flushdb.h"
-#include "proto/op/keyspace.h"
 #include "proto/op/guard.h"
+#include "proto/op/keyspace.h"
 #include "proto/op/scan.h"
 #include "proto/op/watch.h"
 
@@ -173,7 +173,8 @@ static const char *for_steps(const struct holder *h, struct slice steps)
     struct operation o;
 
     while (!denied && operation_decode(&r, &o) == STATUS_OK)
-        denied = o.op == OP_EVAL ? for_script(h, &o) : for_call(h, &o);
+        if (!guard_is_step(&o))
+            denied = o.op == OP_EVAL ? for_script(h, &o) : for_call(h, &o);
     return denied;
 }
 

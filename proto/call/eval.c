@@ -4,6 +4,9 @@
 #include "proto/call/eval.h"
 #include "proto/call/listing.h"
 #include "proto/op/flushdb.h"
+#include "proto/op/guard.h"
+
+enum { GUARDS = OPERATION_ONCE | OPERATION_IF_FENCE };
 
 const char eval_no_script[] = "NOSCRIPT No matching script. Please use EVAL.";
 
@@ -127,6 +130,28 @@ static bool decode_grants(struct eval *e)
     return !r.failed;
 }
 
+static bool guard_is_valid(const struct operation *step)
+{
+    const struct once *once = once_of(step);
+
+    return !(step->flags & ~(uint32_t)GUARDS) && !step->value.size &&
+           (step->fence || !(step->flags & OPERATION_IF_FENCE)) &&
+           (step->flags & OPERATION_ONCE
+                ? once && !(once->flags & ONCE_CLAIM) &&
+                      slice_equal(step->key, once_name(once))
+                : !step->key.size);
+}
+
+static bool step_is_valid(const struct operation *step)
+{
+    if (step->flags & (CALL_CONDITIONS | CALL_EXPIRY | OPERATION_META | GUARDS))
+        return false;
+    return step->op == OP_EVAL
+               ? (uint8_t)step->argument == EVAL_SCRIPT
+               : step->op == OP_CALL || step->op == OP_LOOK ||
+                     flushdb_is_step(step) || listing_is_step(step);
+}
+
 static enum status decode_multi(struct reader *r, uint32_t items_max,
                                 struct eval *out)
 {
@@ -143,14 +168,15 @@ static enum status decode_multi(struct reader *r, uint32_t items_max,
             return STATUS_BAD_MESSAGE;
     out->checks.size -= reader_left(r);
     out->steps = rest_of(r);
-    for (uint32_t i = 0; i < out->n_steps; i++)
-        if (operation_decode(r, &step) != STATUS_OK ||
-            step.flags & (CALL_CONDITIONS | CALL_EXPIRY | OPERATION_META) ||
-            (step.op == OP_EVAL ? (uint8_t)step.argument != EVAL_SCRIPT
-                                : step.op != OP_CALL && step.op != OP_LOOK &&
-                                      !flushdb_is_step(&step) &&
-                                      !listing_is_step(&step)))
+    for (uint32_t i = 0, uncovered = 0; i < out->n_steps; i++) {
+        if (operation_decode(r, &step) != STATUS_OK)
             return STATUS_BAD_MESSAGE;
+        if (guard_is_step(&step) && i >= uncovered && guard_is_valid(&step) &&
+            step.argument < out->n_steps - i)
+            uncovered = i + 1 + (uint32_t)step.argument;
+        else if (!step_is_valid(&step))
+            return STATUS_BAD_MESSAGE;
+    }
     return r->failed || reader_left(r) ? STATUS_BAD_MESSAGE : STATUS_OK;
 }
 
@@ -285,7 +311,8 @@ static bool keys_of_script(const struct eval *e, operation_key *visit,
     return true;
 }
 
-static bool keys_of_steps(const struct eval *e, operation_key *visit, void *arg)
+static bool keys_of_steps(const struct eval *e, bool ids, operation_key *visit,
+                          void *arg)
 {
     struct reader r = reader_of(e->checks);
     struct buf room = {0};
@@ -299,7 +326,9 @@ static bool keys_of_steps(const struct eval *e, operation_key *visit, void *arg)
         on = visit(arg, check.key);
     r = reader_of(e->steps);
     while (on && reader_left(&r) && operation_decode(&r, &step) == STATUS_OK) {
-        if (step.op == OP_EVAL && eval_decode(&step, &script) == STATUS_OK)
+        if (guard_is_step(&step))
+            on = !ids || !step.key.size || visit(arg, step.key);
+        else if (step.op == OP_EVAL && eval_decode(&step, &script) == STATUS_OK)
             on = keys_of_script(&script, visit, arg);
         else if (step.op != OP_EVAL && !flushdb_is_step(&step) &&
                  !call_decode(&step, &room, &w))
@@ -310,12 +339,24 @@ static bool keys_of_steps(const struct eval *e, operation_key *visit, void *arg)
     return on;
 }
 
-bool eval_keys(const struct operation *o, operation_key *visit, void *arg)
+static bool keys_of(const struct operation *o, bool ids, operation_key *visit,
+                    void *arg)
 {
     struct eval e;
 
     if (eval_decode(o, &e) != STATUS_OK)
         return true;
-    return e.kind == EVAL_MULTI ? keys_of_steps(&e, visit, arg)
+    return e.kind == EVAL_MULTI ? keys_of_steps(&e, ids, visit, arg)
                                 : keys_of_script(&e, visit, arg);
+}
+
+bool eval_keys(const struct operation *o, operation_key *visit, void *arg)
+{
+    return keys_of(o, false, visit, arg);
+}
+
+bool eval_keys_and_ids(const struct operation *o, operation_key *visit,
+                       void *arg)
+{
+    return keys_of(o, true, visit, arg);
 }

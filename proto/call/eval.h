@@ -9,8 +9,9 @@
  *   value     u32 size of the grants | grants | then, by kind:
  *     SCRIPT  u32 key count | strings: the source, the keys, the arguments
  *     MULTI   u32 checks | u32 steps | checks (exec.h) | steps: operations,
- *             CALL, LOOK, SCRIPT, flushes or listings (listing.h). The
- *             answer is an ARRAY of their answers, or NO_ARRAY if a check fails
+ *             CALL, LOOK, SCRIPT, flushes, listings (listing.h) or guards
+ *             (proto/op/guard.h), which do not nest. The answer is an ARRAY of
+ *             their answers, or NO_ARRAY if a check fails
  *     others  u32 0 | strings
  *   string    u32 size | bytes
  *   grant     u8 USE_READ or USE_WRITE | u8 size | a key prefix
@@ -192,5 +193,12 @@ bool eval_may_scan(const struct eval *e, struct slice prefix);
 /* Visits the declared nonempty keys, including a MULTI's watched keys and those
  * of its commands. Returns false if `visit` did. */
 bool eval_keys(const struct operation *o, operation_key *visit, void *arg);
+/* Likewise, with the names of its IDs' records. */
+bool eval_keys_and_ids(const struct operation *o, operation_key *visit,
+                       void *arg);
+
+/* Like operation_keys(), without the names of IDs' records. */
+bool operation_user_keys(const struct operation *o, operation_key *visit,
+                         void *arg);
 
 #endif

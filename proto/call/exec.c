@@ -1,6 +1,8 @@
 /* exec.c - see exec.h. */
 #include "proto/call/exec.h"
 
+#include "proto/op/guard.h"
+
 void exec_check_encode(const struct exec_check *c, struct buf *out)
 {
     buf_u16(out, (uint16_t)c->key.size);
@@ -23,11 +25,14 @@ void exec_encode(const struct exec *e, struct buf *out)
 {
     buf_u32(out, e->n_checks);
     buf_u32(out, e->n_calls);
-    buf_u32(out, e->flags);
+    buf_u32(out, e->flags | (e->guards.size ? EXEC_GUARDED : 0));
     buf_u32(out, (uint32_t)e->answer.size);
     buf_u64(out, e->clock_ms);
     buf_append(out, e->checks.data, e->checks.size);
     buf_append(out, e->calls.data, e->calls.size);
+    if (e->guards.size)
+        buf_u32(out, (uint32_t)e->guards.size);
+    buf_append(out, e->guards.data, e->guards.size);
     buf_append(out, e->answer.data, e->answer.size);
 }
 
@@ -36,6 +41,45 @@ static struct slice since(struct slice value, size_t left,
                           const struct reader *r)
 {
     return slice_of(value.data + (value.size - left), left - reader_left(r));
+}
+
+bool exec_kept_reply(const struct operation *item, struct slice answer,
+                     struct operation_reply *out)
+{
+    struct reader r = reader_of(answer);
+
+    if (item->flags != OPERATION_ONCE || !once_of(item) ||
+        operation_reply_decode(item->value, out) != STATUS_OK)
+        return false;
+    reader_bytes(&r, item->argument >> 32);
+    out->value = reader_bytes(&r, (uint32_t)item->argument);
+    return !r.failed && slice_equal(item->key, once_name(once_of(item)));
+}
+
+void exec_expand_item(struct operation *item, struct slice answer,
+                      struct buf *room)
+{
+    struct operation_reply reply;
+
+    if (!exec_kept_reply(item, answer, &reply))
+        return;
+    buf_clear(room);
+    operation_reply_encode(&reply, room);
+    item->value = buf_slice(room);
+    item->argument = 0;
+}
+
+static bool guards_are_valid(const struct exec *e)
+{
+    struct operation_reply reply;
+    struct operation item;
+
+    for (struct reader r = reader_of(e->guards); reader_left(&r);)
+        if (operation_decode(&r, &item) != STATUS_OK ||
+            (item.flags != OPERATION_IF_FENCE &&
+             !exec_kept_reply(&item, e->answer, &reply)))
+            return false;
+    return true;
 }
 
 enum status exec_decode(struct slice value, struct exec *out)
@@ -66,8 +110,12 @@ enum status exec_decode(struct slice value, struct exec *out)
             (call.op != OP_CALL && call.op != OP_LOOK))
             return STATUS_BAD_MESSAGE;
     out->calls = since(value, left, &r);
+    out->guards =
+        reader_bytes(&r, out->flags & EXEC_GUARDED ? reader_u32(&r) : 0);
     out->answer = reader_bytes(&r, answer);
-    return r.failed || reader_left(&r) ? STATUS_BAD_MESSAGE : STATUS_OK;
+    return r.failed || reader_left(&r) || !guards_are_valid(out)
+               ? STATUS_BAD_MESSAGE
+               : STATUS_OK;
 }
 
 void exec_message_append(const struct slice words[4], struct buf *out)

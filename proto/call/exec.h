@@ -5,9 +5,10 @@
  * `key`, which is any of its keys. The format of `value` is:
  *
  *   u32 checks | u32 calls | u32 flags (exec_flag) | u32 size of the answer |
- *   u64 clock | checks | calls | answer
+ *   u64 clock | checks | calls | guards | answer
  *   check:  u16 key size | u64 version | u64 deadline | key
  *   call:   an operation, CALL or LOOK (calls.h)
+ *   guards: only with EXEC_GUARDED: u32 size | items
  *
  * A check passes if the key has this version and deadline (0 and 0 if absent)
  * by the group clock. If a check fails, nothing runs and the status is NOT_MET.
@@ -22,6 +23,14 @@
  * (proto/op/absence.h). It passes if the key has no record at all; the leader
  * has verified the token before. The leader cannot do so for an EXEC sent in
  * parts, which fails with CROSS_GROUP and goes to the coordinator.
+ *
+ * Only a script's EXEC has guard ITEMS (proto/op/guard.h). They are checks too,
+ * and are stored with the calls' writes. An item is a GET with one flag:
+ *
+ *   IF_FENCE  presents the token for its key. Fails if that refuses it.
+ *   ONCE      keeps the reply in its `value`. Fails if the ID has a record.
+ *             The reply's own value is a part of the EXEC's answer: the item's
+ *             `argument` is its offset << 32 | its size.
  *
  * The call MESSAGE (1 if sharded, channel, text) returns 0. The leader
  * publishes such messages in log order, and sets EXEC_PUBLISHED in the reply's
@@ -57,7 +66,8 @@ enum exec_flag {
     /* The script ran at feature level 11 or later. The entry's level cannot
      * tell, because it may have risen since. */
     EXEC_LEVEL_11 = 1 << 1,
-    EXEC_FLAGS_ALL = EXEC_FOLLOWS | EXEC_LEVEL_11,
+    EXEC_GUARDED = 1 << 2, /* level 11; exec_encode() sets it */
+    EXEC_FLAGS_ALL = EXEC_FOLLOWS | EXEC_LEVEL_11 | EXEC_GUARDED,
 };
 
 struct exec_check {
@@ -72,6 +82,7 @@ struct exec {
     struct slice checks; /* read with exec_check_decode() */
     struct slice calls;  /* read with operation_decode() */
     struct slice answer; /* precomputed reply; may be empty */
+    struct slice guards; /* read with operation_decode() */
 };
 
 void exec_check_encode(const struct exec_check *c, struct buf *out);
@@ -83,6 +94,22 @@ void exec_encode(const struct exec *e, struct buf *out);
 /* Decodes an EXEC; slices point into `value`. Only the framing of calls is
  * checked. Fails with BAD_MESSAGE, or TOO_LARGE above TRANSACTION_ITEMS_MAX. */
 enum status exec_decode(struct slice value, struct exec *out);
+
+static inline bool exec_is_guarded(const struct operation *o)
+{
+    return o->op == OP_EXEC && o->value.size >= 12 &&
+           get_u32(o->value.data + 8) & EXEC_GUARDED;
+}
+
+/* Gets the reply that a guard item keeps, which borrows from `answer`. Returns
+ * false unless it is a valid item with ONCE. */
+bool exec_kept_reply(const struct operation *item, struct slice answer,
+                     struct operation_reply *out);
+
+/* Turns a guard item into that of a COMMIT, whose `value` is the whole reply.
+ * It then borrows from `room`. */
+void exec_expand_item(struct operation *item, struct slice answer,
+                      struct buf *room);
 
 /* Encodes the arguments of a PUBLISH within a transaction: u8 1 if sharded,
  * then the channel and the text, each as u32 size | bytes. */

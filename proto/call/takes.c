@@ -2,6 +2,7 @@
 #include "proto/call/takes.h"
 
 #include "proto/call/eval.h"
+#include "proto/op/guard.h"
 
 static bool has_word(struct slice words, unsigned skipped, const char *word)
 {
@@ -65,7 +66,7 @@ static bool steps_take(struct reader steps, bool scripts)
     struct operation o;
 
     while (reader_left(&steps) && operation_decode(&steps, &o) == STATUS_OK) {
-        reads |= o.op == OP_GET || o.op == OP_LOOK;
+        reads |= (o.op == OP_GET && !guard_is_step(&o)) || o.op == OP_LOOK;
         removes |= step_removes(&o);
         if (step_takes(&o, scripts))
             return true;

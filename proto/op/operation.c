@@ -6,6 +6,7 @@
 
 #include "proto/call/call_keys.h"
 #include "proto/call/eval.h"
+#include "proto/op/guard.h"
 #include "proto/value_limit.h"
 
 enum {
@@ -251,7 +252,8 @@ bool operation_written_keys(const struct operation *o, operation_key *visit,
     return true;
 }
 
-bool operation_keys(const struct operation *o, operation_key *visit, void *arg)
+bool operation_user_keys(const struct operation *o, operation_key *visit,
+                         void *arg)
 {
     struct transaction t;
     struct operation inside;
@@ -272,6 +274,14 @@ bool operation_keys(const struct operation *o, operation_key *visit, void *arg)
         if (!visit_own(&inside, visit, arg))
             return false;
     return true;
+}
+
+bool operation_keys(const struct operation *o, operation_key *visit, void *arg)
+{
+    if (o->op == OP_EVAL)
+        return eval_keys_and_ids(o, visit, arg);
+    return operation_user_keys(o, visit, arg) &&
+           (!once_of(o) || visit(arg, once_name(once_of(o))));
 }
 
 /* ---- what comes back ---- */

@@ -466,7 +466,9 @@ enum status operation_check(const struct operation *o, const char **why)
     const char *reason = NULL;
     enum status st = STATUS_TOO_LARGE;
 
-    if (o->flags & OPERATION_SNAPSHOT)
+    if (exec_is_guarded(o)) /* only a leader may write guard records */
+        st = STATUS_BAD_MESSAGE;
+    else if (o->flags & OPERATION_SNAPSHOT)
         st = check_snapshot(o, &reason);
     else if (o->op != OP_TRANSACT || o->value.size <= TRANSACT_BYTES_MAX)
         st = check_outer(o, &reason);

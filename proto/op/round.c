@@ -7,6 +7,7 @@
 #include "proto/call/calls.h"
 #include "proto/call/eval.h"
 #include "proto/op/flushdb.h"
+#include "proto/op/guard.h"
 #include "proto/slot.h"
 
 /* The store key format, repeated from node/store/layout.h. */
@@ -313,6 +314,15 @@ enum status commit_decode(struct slice value, struct commit *out)
                : STATUS_OK;
 }
 
+static bool keeps_reply(const struct operation *o)
+{
+    struct operation_reply reply;
+
+    return o->op == OP_GET && o->flags == OPERATION_ONCE && once_of(o) &&
+           slice_equal(o->key, once_name(once_of(o))) &&
+           operation_reply_decode(o->value, &reply) == STATUS_OK;
+}
+
 enum status commit_check(const struct operation *o, const char **why)
 {
     struct operation inside;
@@ -327,7 +337,8 @@ enum status commit_check(const struct operation *o, const char **why)
             st = call_check_logged(&inside, why);
         else if (st == STATUS_OK &&
                  (flushdb_kind_of(&inside) || commit_mark_of(&inside) ||
-                  commit_has_step(&inside)))
+                  commit_has_step(&inside) ||
+                  (c.level_11 && keeps_reply(&inside))))
             continue;
         else if (inside.op != OP_GET || inside.flags != OPERATION_IF_FENCE ||
                  !inside.key.size)

@@ -10,6 +10,7 @@
 #include "proto/base/path_count.h"
 #include "proto/call/exec.h"
 #include "proto/op/absence.h"
+#include "proto/op/guard.h"
 #include "proto/slot.h"
 
 /* A write is tried without locks after this many in a row changed nothing. */
@@ -51,7 +52,9 @@ bool optimistic_is_possible(const struct shard *s, const struct coordinator *c)
 
     for (unsigned i = 0; i < c->round->n; i++) {
         const struct deferred_request *q = &c->round->members[i]->request;
+        /* Guard records have no versions to check. */
         bool polls = q->operation.op == OP_CALL && q->session.sequence &&
+                     !operation_guards(&q->operation) &&
                      *idle_writes_of(s, c->round->members[i]) == IDLE_WRITES;
         if ((q->session.sequence && !q->session.only_attempt) ||
             !(polls || only_reads(&q->operation)))

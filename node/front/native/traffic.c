@@ -8,6 +8,7 @@
 #include "node/front/traffic.h"
 
 #include "node/front/native/native.h"
+#include "proto/call/eval.h"
 
 /* Follows the key in the log, which is read backwards. */
 struct trailer {
@@ -73,7 +74,7 @@ static __attribute__((noinline)) void record_request(const struct client *c,
     if (c->is_retry || o->op == OP_LEAVE || operation_is(o->op, KIND_META))
         return;
     if (has_keys(o->op))
-        operation_keys(o, top_meter_visit, &l->top);
+        operation_user_keys(o, top_meter_visit, &l->top);
     traffic_record(l, &c->pass, &q->keyspace);
 }
 

@@ -10,6 +10,7 @@
 
 #include "node/machine/host/apply_host.h"
 #include "node/machine/ops/machine_assemble.h"
+#include "node/machine/ops/machine_once.h"
 #include "node/machine/host/page_prefetch.h"
 #include "proto/call/call_check.h"
 #include "proto/call/call_level.h"
@@ -18,6 +19,7 @@
 #include "proto/call/exec.h"
 #include "proto/old_levels.h"
 #include "proto/op/flushdb.h"
+#include "proto/slot.h"
 
 enum {
     /* Most calls to dry-run before their missing records are fetched. */
@@ -212,12 +214,24 @@ static void commit_need(struct noting *n, struct slice value)
             call_need(n, &o);
         else if (flushdb_kind_of(&o) == FLUSHDB_RANGE)
             (void)machine_purge_need(n->m, n->s, n->keyspace, &o);
-        else
+        else if (!once_of(&o))
             machine_fence_need(n->s, n->keyspace, &o);
 }
 
+static void guards_need(struct machine_step *s, uint32_t keyspace,
+                        struct slice value)
+{
+    struct operation item;
+    struct exec e;
+
+    if (exec_decode(value, &e) != STATUS_OK)
+        assert(!"calls that were not checked");
+    for (struct reader r = reader_of(e.guards); !operation_decode(&r, &item);)
+        machine_fence_need(s, keyspace, &item);
+}
+
 /* Plans the store reads of a Redis command before its batch is applied. Only
- * the fencing tokens of a cross-group commit are requested in advance.
+ * guard records are requested in advance.
  * Otherwise it just notes the command's possible writes and deadlines, for
  * later commands of the batch. */
 enum status machine_call_need(struct machine *m, struct machine_step *s,
@@ -231,6 +245,8 @@ enum status machine_call_need(struct machine *m, struct machine_step *s,
         commit_need(&(struct noting){m, s, keyspace}, o->value);
     else
         call_need(&(struct noting){m, s, keyspace}, o);
+    if (exec_is_guarded(o))
+        guards_need(s, keyspace, o->value);
     /* Lower the earliest time at which a key may expire in this batch, because
      * a later plain SET may hit a deadline that this command sets. A script's
      * deadline may already have passed. */
@@ -579,6 +595,49 @@ static enum status check(struct calling *x)
     return hold ? STATUS_OK : STATUS_NOT_MET;
 }
 
+/* Like check(), for a script's guard items. */
+static enum status check_guards(struct calling *x)
+{
+    struct doing *d = x->host.doing;
+    struct reader r = reader_of(x->exec.guards);
+    struct operation item;
+
+    while (!x->met && reader_left(&r) && !operation_decode(&r, &item)) {
+        const enum status st = machine_may_use(d, x->host.route, item.key);
+        const struct slice record =
+            machine_bytes(d->s, machine_guard(d, item.key)->record);
+        if (st != STATUS_OK)
+            return machine_is_locked(d->m, d->keyspace, item.key)
+                       ? STATUS_NOT_MET
+                       : st;
+        if (once_of(&item)
+                ? once_verdict(record, once_of(&item), d->s->clock_ms)
+                : fence_refuses(record, item.fence, d->s->clock_ms))
+            return STATUS_NOT_MET;
+    }
+    x->met = true;
+    return STATUS_OK;
+}
+
+/* Stores the guard items among `operations`. Those of an EXEC refer to its
+ * `answer`, and those of a COMMIT to nothing. */
+static void store_guards(struct calling *x, struct slice operations,
+                         const struct slice *answer)
+{
+    struct doing *d = x->host.doing;
+    struct reader r = reader_of(operations);
+    struct operation o;
+
+    while (reader_left(&r) && operation_decode(&r, &o) == STATUS_OK) {
+        if (answer)
+            exec_expand_item(&o, *answer, &x->discarded);
+        (void)machine_fence(d, &o);
+        /* A recovery may have removed the slot of a COMMIT. */
+        if (once_of(&o) && machine_owns(d->m, slot_in(d->keyspace, o.key)))
+            machine_once_item(d, &o);
+    }
+}
+
 /* Runs the remaining calls, leaving `*rest` after the last one that ran. */
 static enum status run_list(struct calling *x, struct reader *rest)
 {
@@ -622,6 +681,8 @@ void machine_exec(struct doing *d, const struct operation *o, struct result *r)
     }
     rest = reader_of(e->calls);
     if (st == STATUS_OK)
+        st = check_guards(x);
+    if (st == STATUS_OK)
         st = check(x);
     if (st == STATUS_OK)
         st = run_list(x, &rest);
@@ -630,8 +691,10 @@ void machine_exec(struct doing *d, const struct operation *o, struct result *r)
         return;
     }
     end(x, st, e->answer.size ? e->answer : buf_slice(&x->answer), r);
-    if (r->status == STATUS_OK)
+    if (r->status == STATUS_OK) {
         d->s->executed = r->version = d->version;
+        store_guards(x, e->guards, &e->answer);
+    }
     /* A cancelled write also has the status NOT_MET. Set `argument` to show
      * that here a key which was read or watched has changed. */
     r->argument = r->status == STATUS_NOT_MET;
@@ -650,12 +713,10 @@ void machine_commit_calls(struct doing *d, const struct commit *c)
     struct operation o;
     struct result unused;
 
-    if (first) /* the commit's images may belong to an earlier cut */
-        images_record(d->m, d->s, d->m->images.cut);
-    while (first && operation_decode(&rest, &o) == STATUS_OK)
-        (void)machine_fence(d, &o);
     if (first) {
-        rest = reader_of(c->operations);
+        /* The commit's images may belong to an earlier cut. */
+        images_record(d->m, d->s, d->m->images.cut);
+        store_guards(x, c->operations, NULL);
         x->place = 0;
     }
     d->commit = c;

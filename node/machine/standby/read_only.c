@@ -73,7 +73,7 @@ static bool exec_reads(const struct doing *d, const struct operation *o)
     struct operation call;
     struct exec e;
 
-    if (exec_decode(o->value, &e) != STATUS_OK)
+    if (exec_decode(o->value, &e) != STATUS_OK || e.guards.size)
         return false;
     for (struct reader r = reader_of(e.calls); reader_left(&r);)
         if (operation_decode(&r, &call) != STATUS_OK || !call_reads(d, &call))

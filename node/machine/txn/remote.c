@@ -175,6 +175,13 @@ static struct slice data_key(struct remote *t, struct slice key)
     return buf_slice(&t->name);
 }
 
+static struct slice guard_key(struct remote *t, struct slice key)
+{
+    buf_clear(&t->name);
+    layout_fence_key_append(&t->name, t->keyspace, key);
+    return buf_slice(&t->name);
+}
+
 static struct remote_row *tree_row(struct remote *t, uint64_t tree, bool add)
 {
     uint8_t key[LAYOUT_OWNER_KEY_BYTES];
@@ -354,6 +361,8 @@ bool remote_group_of(struct remote *t, struct slice key, unsigned *number)
 {
     const struct remote_row *row = find(t, data_key(t, key), false);
 
+    if (!row || row->group == NO_GROUP)
+        row = find(t, guard_key(t, key), false);
     *number = row ? row->group : NO_GROUP;
     return *number != NO_GROUP;
 }
@@ -584,6 +593,14 @@ void remote_want(struct remote *t, struct slice key, bool only_head)
 
     if (row && row->state == UNKNOWN)
         remote_want_row(t, row, only_head ? LAYOUT_HEADS_BYTES : USUAL_BYTES);
+}
+
+void remote_want_guard(struct remote *t, struct slice key)
+{
+    struct remote_row *row = find(t, guard_key(t, key), true);
+
+    if (row && row->state == UNKNOWN)
+        remote_want_row(t, row, USUAL_BYTES);
 }
 
 bool remote_next(struct remote *t, struct remote_wanted *out)

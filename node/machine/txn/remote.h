@@ -109,13 +109,16 @@ enum status remote_walk_range(struct remote *t, struct slice prefix,
 enum status remote_count(struct remote *t, struct slice outside,
                          uint64_t *clock_ms, uint64_t *keys);
 
-/* Gets the participant from which a user key was fetched, or returns false. */
+/* Gets the participant from which a user key or its guard record was fetched,
+ * or returns false. */
 bool remote_group_of(struct remote *t, struct slice key, unsigned *number);
 
 /* ---- for the coordinator ---- */
 
 /* Queues a user key for fetching, because a transaction declares it. */
 void remote_want(struct remote *t, struct slice key, bool only_head);
+/* Likewise, for the guard record of a key or ID. */
+void remote_want_guard(struct remote *t, struct slice key);
 
 /* Queues keys that share a prefix with the first keys missed in the last two
  * runs of the transactions. The amount grows with the runs and bytes used so

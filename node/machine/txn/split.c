@@ -20,6 +20,7 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/assign.h"
+#include "node/machine/calls/script/script_guard.h"
 #include "node/machine/host/apply_host.h"
 #include "node/machine/txn/transfer.h"
 #include "proto/base/path_count.h"
@@ -216,6 +217,18 @@ void split_record(struct pass *x, const struct operation *o, uint64_t work)
     continue_step(x, to);
     s->work += work;
     append(out, s, o);
+}
+
+void split_guards(struct pass *x, struct slice answer)
+{
+    struct reader r = reader_of(buf_slice(&x->context.guards.items));
+    struct operation item;
+
+    x->adds = false;
+    while (!x->context.stop && operation_decode(&r, &item) == STATUS_OK) {
+        exec_expand_item(&item, answer, &x->value);
+        split_record(x, &item, 1);
+    }
 }
 
 void split_rollback(struct pass *x)
@@ -646,10 +659,11 @@ static enum status run_one(struct script_context *c, const struct call_words *w,
     }
     if (st == STATUS_INCOMPLETE)
         return run_on_nothing(x, w, answer);
-    if (st != STATUS_OK || !scratch_host_wrote(c->scratch))
+    if (st != STATUS_OK || !script_guard_wrote(c, w, answer->size - at))
         return st;
     if (++x->calls > TRANSACTION_ITEMS_MAX)
         return STATUS_TOO_LARGE;
+    c->n_calls++;
     x->adds = may_add(w);
     x->drains += call_drains(w->kind->number);
     if (replayed && !is_too_long(w, answer->size - at))

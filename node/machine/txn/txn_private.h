@@ -31,9 +31,10 @@ struct pass {
     uint32_t steps;                /* of that one (proto/op/watch.h) */
     bool spans;                    /* it or an earlier one has several groups */
     size_t bytes;                  /* logged size of all writes */
+    size_t bytes_before;           /* ... before the current task */
     size_t replayed;               /* ... of those that were not replaced */
     size_t messages;               /* size of all pub/sub messages */
-    uint64_t work;                 /* pages that the writes touch */
+    uint64_t work, work_before;    /* pages that the writes touch */
     size_t cost;                   /* of the current task's reads, in bytes */
     uint32_t calls;                /* writing calls of the current task */
     /* How many of `calls` consume or trim a stream, and so may exceed the
@@ -87,6 +88,9 @@ enum status split_assign(struct pass *x, struct slice key);
 
 /* Replaces the writes recorded for the current task with a flush. */
 void split_flush(struct pass *x);
+
+/* Records the task's guard items, which refer to its `answer`. */
+void split_guards(struct pass *x, struct slice answer);
 
 /* Puts the first step before each participant's part of the current task. */
 void split_finish(struct pass *x);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/head_calls.h"
+#include "node/machine/calls/script/script_guard.h"
 #include "node/machine/host/spill.h"
 #include "node/machine/standby/read_only.h"
 #include "proto/base/planted.h"
@@ -220,6 +221,19 @@ static void flush(struct script_context *c)
 
 /* ---- MULTI ---- */
 
+/* The context has stopped, so nothing more is recorded. */
+static void forget_calls(struct script_context *c)
+{
+    struct pass *x = CONTAINER_OF(c, struct pass, context);
+
+    deferred_send_all(x);
+    split_rollback(x);
+    split_finish(x);
+    x->bytes = x->bytes_before;
+    x->work = x->work_before;
+    x->replayed = x->calls = x->drains = 0;
+}
+
 static bool was_always_absent(struct pass *x, const struct exec_check *check)
 {
     struct scratch_host_found found;
@@ -257,9 +271,10 @@ static bool run_multi(struct pass *x, const struct eval *e, struct buf *answer)
 {
     struct reader r = reader_of(e->checks);
     struct exec_check check;
+    const bool is_known = script_guard_is_known(&x->context, e);
     bool hold = true;
 
-    while (exec_check_decode(&r, &check) == STATUS_OK)
+    while (!is_known && exec_check_decode(&r, &check) == STATUS_OK)
         hold &= is_unchanged(x, &check);
     if (hold || x->r->lacks)
         script_context_steps(&x->context, e, answer);
@@ -319,6 +334,7 @@ struct declaring {
     struct eval task; /* has the sender's rights */
     unsigned keys, script_keys;
     const struct operation *step; /* NULL for watched keys */
+    uint64_t fenced;              /* steps that a token still covers */
 };
 
 static bool want_key(void *arg, struct slice key)
@@ -332,10 +348,27 @@ static bool want_key(void *arg, struct slice key)
     if (o && o->op == OP_EVAL)
         only_head = d->script_keys++ >= HEAD_CALLS_SPECULATED;
     if (name_is_key(key) && (eval_may(&d->task, USE_READ, key) ||
-                             eval_may(&d->task, USE_WRITE, key)))
+                             eval_may(&d->task, USE_WRITE, key))) {
         remote_want(d->remote, key, only_head);
+        if (d->fenced)
+            remote_want_guard(d->remote, key);
+    }
     d->keys++;
     return true;
+}
+
+static void want_step(struct declaring *d, const struct operation *step)
+{
+    d->step = step;
+    if (step->flags & OPERATION_IF_FENCE && step->op != OP_TRANSACT)
+        d->fenced = 1 + (guard_is_step(step) ? step->argument : 0);
+    if (!flushdb_is_step(step) && !guard_is_step(step))
+        operation_user_keys(step, want_key, d);
+    d->fenced -= d->fenced > 0;
+    if (once_of(step)) {
+        remote_want_guard(d->remote, once_name(once_of(step)));
+        d->keys++;
+    }
 }
 
 unsigned txn_want_declared(struct remote *t, const struct operation *o)
@@ -348,16 +381,13 @@ unsigned txn_want_declared(struct remote *t, const struct operation *o)
     if (eval_decode_multi(o, &d.task) != STATUS_OK)
         return 0;
     if (o->op != OP_EXEC && (o->op != OP_EVAL || d.task.kind != EVAL_MULTI)) {
-        d.step = o;
-        operation_keys(o, want_key, &d);
+        want_step(&d, o);
         return d.keys;
     }
     for (r = reader_of(d.task.checks); !exec_check_decode(&r, &check);)
         want_key(&d, check.key);
-    d.step = &step;
     for (r = reader_of(d.task.steps); !operation_decode(&r, &step);)
-        if (!flushdb_is_step(&step))
-            operation_keys(&step, want_key, &d);
+        want_step(&d, &step);
     return d.keys;
 }
 
@@ -386,6 +416,30 @@ static bool execute_task(struct pass *x, const struct operation *o,
                                           .argument = 1};
     }
     return true;
+}
+
+/* Like execute_task(), and applies the task's own guards. A TRANSACT presents
+ * its token itself. */
+static bool execute_guarded(struct pass *x, const struct operation *o,
+                            const struct eval *e, struct buf *answer,
+                            struct operation_reply *reply)
+{
+    struct operation guard = *o, plain = *o;
+    bool decided;
+
+    guard.flags &= o->op == OP_TRANSACT ? OPERATION_ONCE
+                                        : OPERATION_ONCE | OPERATION_IF_FENCE;
+    plain.flags &= ~guard.flags;
+    if (!guard.flags)
+        return execute_task(x, o, e, answer, reply);
+    if (!script_guard_begin(&x->context, &guard, reply)) {
+        buf_append(answer, reply->value.data, reply->value.size);
+        return true;
+    }
+    decided = execute_task(x, &plain, e, answer, reply);
+    reply->value = slice_str("");
+    script_guard_end(&x->context, &guard, reply, answer, 0);
+    return decided;
 }
 
 /* Charges a task to the coordinator's reserve, or postpones it. */
@@ -503,6 +557,9 @@ static void begin(struct pass *x, struct script_task *t, const struct eval *e)
         c->limit_ms = COMMANDS_MS;
     x->calls = x->drains = 0;
     x->cost = x->replayed = 0;
+    x->bytes_before = x->bytes;
+    x->work_before = x->work;
+    script_guard_reset(c, t->operation);
 }
 
 /* Runs one transaction. Returns false if no more may follow it in this run. */
@@ -511,8 +568,6 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
     struct script_context *c = &x->context;
     struct script_run *r = x->r;
     struct operation_reply reply = {0};
-    const size_t bytes = x->bytes;
-    const uint64_t work = x->work;
     struct eval e = {0};
 
     begin(x, t, &e);
@@ -524,12 +579,14 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
         script_context_stop(c, STATUS_INVALID, t->fault);
     t->verdict = verdict_before(x);
     if (!c->stop && t->verdict == TASK_DECIDED &&
-        !execute_task(x, t->operation, &e, answer, &reply))
+        !execute_guarded(x, t->operation, &e, answer, &reply))
         t->verdict = TASK_DEFERRED;
     deferred_send_all(x);
+    split_guards(x, buf_slice(answer));
     split_finish(x);
     t->spent_ms = c->tools->spent_ms(c->tools->arg) - c->begun_ms;
-    r->killed = r->lacks && r->slow && c->tools->killed(c->tools->arg);
+    r->killed = r->lacks && r->slow && !c->guards.ignores_kill &&
+                c->tools->killed(c->tools->arg);
     if (r->lacks && !PLANTED(GUESS_COUNTS)) {
         split_rollback(x); /* a record was missing, so it will run again */
         return c->stop != STATUS_INCOMPLETE;
@@ -564,8 +621,8 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
         buf_clear(&t->messages);
         buf_release(&t->long_answer);
         fail(x, t, answer, &reply);
-        x->bytes = bytes + TXN_RUN_OUTCOME_BYTES + answer->size;
-        x->work = work;
+        x->bytes = x->bytes_before + TXN_RUN_OUTCOME_BYTES + answer->size;
+        x->work = x->work_before;
         r->large = false;
     }
     r->done = x->task + 1;
@@ -600,6 +657,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
         .database = r->database,
         .clock_ms = r->clock_ms,
         .run_call = predict_call,
+        .forget_calls = forget_calls,
         .lists_any = true,
         .read_only = r->read_only,
         .time_us = r->time_us,
@@ -619,6 +677,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
     scratch_host_free(x.context.scratch);
     scratch_host_free(x.nothing);
     predict_free(x.predictor);
+    script_guard_release(&x.context);
     buf_release(&x.context.value);
     buf_release(&x.name);
     buf_release(&x.value);

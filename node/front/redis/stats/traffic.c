@@ -5,7 +5,7 @@
 #include "node/front/redis/stats/traffic.h"
 
 #include "node/front/redis/call.h"
-#include "proto/call/exec.h"
+#include "proto/call/eval.h"
 
 struct visit {
     struct top_meter *meter;
@@ -149,7 +149,7 @@ void redis_traffic_record_reply(const struct redis_cmd *cmd, struct slice reply)
     if (cmd->answer && cmd->op.op == OP_EXEC)
         add_exec_keys(&v, cmd->op.value, reader_of(reply));
     else if (cmd->answer)
-        operation_keys(&cmd->op, add_key, &v);
+        operation_user_keys(&cmd->op, add_key, &v);
     else if (cmd->n_args && cmd->what->call)
         add_kept_keys(&v, cmd);
     record(cmd->client, cmd->what, cmd->database);

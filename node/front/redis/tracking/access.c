@@ -254,5 +254,5 @@ void redis_tracking_result(struct redis_cmd *cmd, struct operation_reply *r)
         cmd->op.op == OP_EVAL && r->expire_at) /* it ran FLUSHDB */
         tracker_flush_soon(w.tracker);
     if (w.tracker && r->version && leaves_out(w.tracker, cmd))
-        operation_keys(&cmd->op, note_own, &w);
+        operation_user_keys(&cmd->op, note_own, &w);
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/script/script_flush.h"
+#include "node/machine/calls/script/script_guard.h"
 #include "node/machine/calls/script/script_scan.h"
 #include "proto/auth/channel_rules.h"
 #include "proto/auth/denials.h"
@@ -54,7 +55,8 @@ bool script_context_may_continue(struct script_context *c)
          : c->slow   ? SCRIPT_CONTEXT_SLOW_MS
                      : SCRIPT_CONTEXT_QUICK_MS))
         exceed(c, script_context_too_slow);
-    if ((c->slow || t->on_loop) && t->killed(t->arg))
+    if ((c->slow || t->on_loop) && !c->guards.ignores_kill &&
+        t->killed(t->arg))
         exceed(c, script_context_killed);
     return c->stop == STATUS_OK;
 }
@@ -175,6 +177,7 @@ static enum status run_and_record(struct script_context *c,
                                   const struct call_words *w, uint32_t chance,
                                   struct buf *answer)
 {
+    const size_t at = answer->size;
     size_t bytes = 0;
     enum status st;
 
@@ -188,7 +191,7 @@ static enum status run_and_record(struct script_context *c,
     st = c->tools->run_command
              ? c->tools->run_command(c->tools->arg, c, w, chance, answer)
              : scratch_host_run(c->scratch, w, chance, c->clock_ms, answer);
-    if (st == STATUS_OK && scratch_host_wrote(c->scratch))
+    if (st == STATUS_OK && script_guard_wrote(c, w, answer->size - at))
         record_call(c, w, chance);
     return st;
 }
@@ -236,6 +239,8 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
         return false;
     }
     c->tried_write |= !call_only_reads(w);
+    if (c->guarded.token && !script_guard_call(c, w))
+        return false;
     run.kind = call_at_level(w->kind, level);
     if (level >= LEVEL_OF_SCRIPT_COPY_DB)
         copy_database_drop(&run, c->database, plain);
@@ -307,8 +312,8 @@ static int64_t subscribers_of(const struct script_context_tools *t,
 }
 
 /* Queues a PUBLISH or SPUBLISH. The message is sent only after the commit, so a
- * script gets the number of subscribers that are known now. Outside a script,
- * the client's node counts the receivers. */
+ * script gets the number of subscribers that are known now. Outside scripts and
+ * guards, the client's node counts the receivers. */
 static void publish(struct script_context *c, const struct slice *words,
                     uint32_t n, struct buf *answer)
 {
@@ -332,7 +337,9 @@ static void publish(struct script_context *c, const struct slice *words,
         return;
     }
     exec_message_append(message, c->messages);
-    answer_integer(answer, c->step ? subscribers_of(c->tools, words) : 0);
+    answer_integer(answer, c->step || c->guarded.runs
+                               ? subscribers_of(c->tools, words)
+                               : 0);
 }
 
 /* Checks the sender's rights for PUBSUB; other commands pass. As outside of
@@ -523,6 +530,7 @@ static void run_step(struct script_context *c, const struct operation *o,
     if (st != STATUS_OK) {
         script_context_stop(c, st, NULL);
     } else if (o->op == OP_EVAL && script.flags & EVAL_UNKNOWN) {
+        c->guarded.lacks_script = true;
         fail(answer, eval_no_script);
     } else if (o->op == OP_EVAL) {
         c->step = &script;
@@ -552,7 +560,9 @@ static void begin_answer(const struct script_context *c, struct buf *answer)
 
 static void end_answer(struct script_context *c, struct buf *answer)
 {
-    if (c->reads.size > READS_BYTES_MAX)
+    /* Nobody knows any more what a kept answer depends on. */
+    if (c->reads.size > READS_BYTES_MAX ||
+        (c->guards.repeated && c->eval->flags & EVAL_TRACKED))
         answer_null(answer);
     else if (c->eval->flags & EVAL_TRACKED)
         answer_bytes(answer, buf_slice(&c->reads));
@@ -570,21 +580,37 @@ void script_context_step(struct script_context *c, const struct operation *o,
     buf_release(&room);
 }
 
-void script_context_steps(struct script_context *c, const struct eval *multi,
-                          struct buf *answer)
+void script_context_run_steps(struct script_context *c, struct reader *steps,
+                              uint32_t n, struct buf *answer)
 {
-    struct reader r = reader_of(multi->steps);
     struct operation step;
     struct buf room = {0};
 
-    begin_answer(c, answer);
-    answer_begin(answer, ANSWER_ARRAY, multi->n_steps);
-    while (operation_decode(&r, &step) == STATUS_OK &&
+    while (n-- && operation_decode(steps, &step) == STATUS_OK &&
            script_context_may_continue(c)) {
-        run_step(c, &step, &room, answer);
+        if (guard_is_step(&step))
+            script_guard_step(c, &step, steps, answer);
+        else
+            run_step(c, &step, &room, answer);
         if (answer->size > CALL_ANSWER_MAX)
             script_context_too_large(c);
     }
-    end_answer(c, answer);
     buf_release(&room);
+}
+
+void script_context_steps(struct script_context *c, const struct eval *multi,
+                          struct buf *answer)
+{
+    const struct rng rng = c->rng;
+    const size_t at = answer->size;
+
+    do {
+        struct reader steps = reader_of(multi->steps);
+        c->rng = rng;
+        answer->size = at;
+        begin_answer(c, answer);
+        answer_begin(answer, ANSWER_ARRAY, multi->n_steps);
+        script_context_run_steps(c, &steps, multi->n_steps, answer);
+    } while (script_guard_restart(c));
+    end_answer(c, answer);
 }

@@ -107,6 +107,27 @@ struct script_context_tools {
                          struct buf *answer);
 };
 
+/* The current task's guards; see script_guard.h. */
+struct script_guards {
+    struct buf items;  /* to log (proto/call/exec.h) */
+    struct buf fenced; /* the guard steps that made it start again */
+    bool repeated;     /* it has returned kept answers */
+    bool forgotten;    /* a flush took its records from the scratch host */
+    bool ignores_kill; /* it has guards, but no script */
+};
+
+/* The steps under one guard, while they run. */
+struct guarded_write {
+    bool runs;
+    bool polls;        /* it has ONCE_IF_CHANGED */
+    bool lacks_script; /* a step has answered NOSCRIPT */
+    uint64_t token;    /* or 0 */
+    /* The context's, when they began: */
+    uint32_t n_calls;
+    unsigned denied;
+    size_t messages;
+};
+
 struct script_context {
     const struct script_context_tools *tools;
     const struct eval *eval; /* the request, with the sender's rights */
@@ -135,6 +156,8 @@ struct script_context {
     enum status (*run_call)(struct script_context *c,
                             const struct call_words *w, uint32_t chance,
                             struct buf *answer);
+    /* Discards what `run_call` has recorded for the task. */
+    void (*forget_calls)(struct script_context *c);
     /* Empties the keyspace. NULL within one group. */
     void (*flush)(struct script_context *c);
     /* Returns the number of keys without a walk, except for the encoded slots
@@ -152,7 +175,7 @@ struct script_context {
     unsigned denied;         /* missing rights: USE_READ, USE_WRITE */
     struct buf reads;        /* with EVAL_TRACKED: the keys read */
     struct buf calls;        /* write commands, encoded for the log */
-    uint32_t n_calls;
+    uint32_t n_calls;        /* also counts flushes and those of `run_call` */
     bool adds;               /* one of `calls` may add data */
     bool tried_write;        /* a write was attempted during this run */
     /* Some records were missing, so the script will run again. */
@@ -165,6 +188,8 @@ struct script_context {
     struct script_scan *scan; /* the SCAN that has more pages, or NULL */
     uint64_t expired_ms;     /* latest deadline of a key omitted as expired */
     struct buf *messages;    /* to publish; see struct script_task */
+    struct script_guards guards;
+    struct guarded_write guarded;
     struct buf value;        /* scratch */
 };
 
@@ -234,6 +259,9 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
 void script_context_step(struct script_context *c, const struct operation *o,
                          struct buf *answer);
 
+/* Runs at most `n` of a MULTI's next steps, and appends their replies. */
+void script_context_run_steps(struct script_context *c, struct reader *steps,
+                              uint32_t n, struct buf *answer);
 /* Runs the steps of a MULTI, and appends an ARRAY of their replies. */
 void script_context_steps(struct script_context *c, const struct eval *multi,
                           struct buf *answer);

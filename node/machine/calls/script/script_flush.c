@@ -29,6 +29,10 @@ void script_flush_step(struct script_context *c, enum flushdb_kind kind,
         answer_text(answer, ANSWER_ERROR, slice_str(script_context_no_right));
     } else if (c->read_only) {
         script_context_stop(c, STATUS_READONLY, NULL);
+    } else if (c->guarded.token) {
+        script_context_stop(c, STATUS_INVALID,
+                            "ERR A flush cannot have a fencing token: nothing "
+                            "was written");
     } else if (kind != FLUSHDB_THIS && !(c->eval->flags & EVAL_MAY_FLUSH_ALL)) {
         script_context_stop(c, STATUS_INVALID,
                             "ERR This client cannot run FLUSHALL in a script "
@@ -41,7 +45,8 @@ void script_flush_step(struct script_context *c, enum flushdb_kind kind,
     } else if (!c->flush) {
         script_context_stop(c, STATUS_CROSS_GROUP, NULL);
     } else {
-        c->tried_write = true;
+        c->tried_write = c->guards.forgotten = true;
+        c->n_calls++;
         c->flushed = MAX_OF(c->flushed, (unsigned)kind);
         if (kind == FLUSHDB_ALL) /* its sender holds the reply for a while */
             c->long_answer_max = 0;

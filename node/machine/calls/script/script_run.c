@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/script/library_store.h"
+#include "node/machine/calls/script/script_guard.h"
 #include "node/machine/calls/script/script_store.h"
 #include "node/machine/standby/replay_state.h"
 #include "node/machine/txn/transfer.h"
@@ -34,14 +35,21 @@ struct running {
 
 /* ---- records ---- */
 
+static scratch_host_owns owns;
+
 static enum status read_record(void *arg, struct slice key, uint32_t want,
                                struct slice *record, size_t *size)
 {
     struct running *x = arg;
-    enum status st = x->tools->read(x->tools->arg, key, want, record, size);
+    enum status st = STATUS_OK;
     struct layout_value v;
     uint64_t due;
 
+    if (key.data[0] == LAYOUT_FENCE)
+        st = owns(x, slice_of(key.data + LAYOUT_DATA_PREFIX_BYTES,
+                              key.size - LAYOUT_DATA_PREFIX_BYTES));
+    if (st == STATUS_OK)
+        st = x->tools->read(x->tools->arg, key, want, record, size);
     if (st != STATUS_OK || key.data[0] != LAYOUT_DATA ||
         layout_value_parse(*record, &v) != STATUS_OK)
         return st;
@@ -171,9 +179,10 @@ static bool is_unchanged(struct running *x, const struct exec_check *check)
 static void run_multi(struct running *x, const struct eval *e)
 {
     struct reader r = reader_of(e->checks);
+    const bool is_known = script_guard_is_known(&x->context, e);
     struct exec_check check;
 
-    while (exec_check_decode(&r, &check) == STATUS_OK)
+    while (!is_known && exec_check_decode(&r, &check) == STATUS_OK)
         if (!is_unchanged(x, &check)) {
             answer_no_array(&x->answer);
             return;
@@ -190,7 +199,7 @@ static void execute_task(struct running *x, const struct script_task *t,
 
     if (!is_own(x, t->operation->key))
         script_context_stop(c, STATUS_MOVED, NULL);
-    else if (!eval_keys(t->operation, is_own, x) ||
+    else if (!operation_keys(t->operation, is_own, x) ||
              (t->outdated && c->may_cross))
         script_context_stop(c, STATUS_CROSS_GROUP, NULL);
     else if (is_hidden(x, t->operation->key))
@@ -204,7 +213,8 @@ static void execute_task(struct running *x, const struct script_task *t,
     else
         script_store_serve(c, &x->answer);
     if (x->n_checks > EXEC_ITEMS_MAX ||
-        x->checks.size + c->calls.size + x->answer.size + COMMAND_BYTES >
+        x->checks.size + c->calls.size + c->guards.items.size + x->answer.size +
+                COMMAND_BYTES >
             VALUE_BYTES_MAX)
         script_context_too_large(c);
     if (c->adds && x->r->disk_full)
@@ -242,6 +252,7 @@ static bool handle_stop(struct running *x, struct script_task *t)
     answer_text(&x->answer, ANSWER_ERROR, slice_str(error));
     buf_clear(&x->checks);
     buf_clear(&c->calls);
+    buf_clear(&c->guards.items);
     buf_clear(&t->messages);
     x->n_checks = c->n_calls = 0;
     c->lists = false;
@@ -269,7 +280,8 @@ static bool encode_result(struct running *x, struct script_task *t)
         .flags = (x->r->done ? EXEC_FOLLOWS : 0) |
                  (!c->level || c->level >= SINCE_11 ? EXEC_LEVEL_11 : 0),
         .clock_ms = c->clock_ms, .checks = buf_slice(&x->checks),
-        .calls = buf_slice(&c->calls), .answer = buf_slice(&x->answer)};
+        .calls = buf_slice(&c->calls), .guards = buf_slice(&c->guards.items),
+        .answer = buf_slice(&x->answer)};
 
     if (t->refusal)
         operation_reply_encode(&(struct operation_reply){.status = t->refusal},
@@ -282,7 +294,7 @@ static bool encode_result(struct running *x, struct script_task *t)
         t->denied |= EXEC_PUBLISHED;
     t->lasts = scratch_host_relied(x->scratch);
     x->ahead |= c->expired_ms > x->r->applied_clock_ms;
-    x->acts |= c->n_calls || t->messages.size;
+    x->acts |= c->n_calls || c->guards.items.size || t->messages.size;
     /* A script that listed keys must run again if another entry is applied
      * first. Exempt it if it has no effects: the list was correct when read. */
     t->lists = c->lists && (x->acts || x->ahead) && !PLANTED(LIST_NOT_KEPT);
@@ -321,6 +333,7 @@ static bool run_task(struct running *x, struct script_task *t)
          scratch_host_bytes(x->scratch) > SCRIPT_RUN_QUICK_BYTES / 2))
         return false;
     scratch_host_begin_script(x->scratch);
+    script_guard_reset(c, t->operation);
     execute_task(x, t, &e);
     t->spent_ms = x->tools->spent_ms(x->tools->arg) - c->begun_ms;
     /* No task may follow an aborted script, because it would see that script's
@@ -381,6 +394,7 @@ void script_run_run(struct script_run *r,
         continue;
     r->next_us = x.context.next_us;
     scratch_host_free(x.scratch);
+    script_guard_release(&x.context);
     buf_release(&x.context.calls);
     buf_release(&x.context.value);
     buf_release(&x.checks);

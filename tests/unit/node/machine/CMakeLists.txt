@@ -53,7 +53,7 @@ coat_unit_tests(
   ops/machine_call ops/machine_evict ops/machine_once ops/machine_round
   history/image_bits standby/replay_page
   transfer txn/deferred
-  txn/large_operands
+  txn/large_operands calls/script/script_guard
   txn/predict txn/remote txn/split txn/transact txn/txn_run
   large_elements level_11
   LIBS coat_caller coat_sim)

@@ -5,6 +5,7 @@
 #include "proto/backup/backup.h"
 #include "proto/backup/copy_item.h"
 #include "proto/given_up.h"
+#include "proto/op/guard.h"
 #include "tests/unit/node/core/slot_moves.h"
 
 enum { WRITES = 4, LARGE = 24000 }; /* bytes; each takes a chunk of its own */
@@ -309,4 +310,21 @@ TEST_WITH(a_silent_participant_leaves_the_outcome_unknown, start_without_copies,
     assert_true(identity_is_decided(x->r.status, x->r.clock));
     trial_isolate(&sim, silent, false);
     assert_same(insist(on_all(OP_SET, 1), 1), first);
+}
+
+RECEIPTS_TEST(a_repetition_with_an_id_reports_the_first_versions)
+{
+    struct operation o = on_all(OP_SET, 1);
+    struct once once = {0};
+    struct told *first, *again;
+
+    once_place(&once, slot_of(slice_str(Z)));
+    once_attach(&o, &once);
+    first = insist(o, 1);
+    again = insist(o, 2);
+    assert_true(again->r.repeated);
+    assert_same(first, again);
+    assert_stored(again);
+    once.fingerprint[0]++;
+    assert_int_equal(insist(o, 3)->r.status, STATUS_REUSED);
 }
