@@ -282,6 +282,43 @@ enum coat_status coat_lock_keep(struct coat_session *session,
 enum coat_status coat_unlock(struct coat_session *session,
                              struct coat_bytes name, uint64_t token);
 
+/* ---- locks that renew themselves ---- */
+
+/* The same lock for the asynchronous API. It runs on the client's loop, and is
+ * renewed after each third of its ttl. */
+struct coat_lock;
+
+/* Acquire the lock `name`. The arguments are as for coat_lock_wait(), but `ttl`
+ * is at least 100 ms. With COAT_OK, *lock is valid until coat_lock_release(),
+ * which you must call however the lock ends. Any other status means what it
+ * does for a request: *lock is NULL, and nothing is called.
+ *
+ * `on_acquired` is called once, with a status of coat_lock_wait(). With COAT_OK
+ * the caller holds the lock, and the reply's `version` is the fencing token.
+ *
+ * `on_lost` (may be NULL) is then called at most once: before the cluster can
+ * let the lock expire, or as soon as a loop that was held up runs again. The
+ * lock is not taken anew.
+ *
+ *   COAT_TIMEOUT  no renewal has succeeded in time
+ *   COAT_NOT_MET  a renewal has found the key deleted or replaced */
+enum coat_status coat_lock_acquire(struct coat_client *client,
+                                   struct coat_bytes name,
+                                   struct coat_bytes owner, uint64_t ttl,
+                                   uint64_t patience,
+                                   coat_on_reply *on_acquired,
+                                   coat_on_reply *on_lost, void *user,
+                                   struct coat_lock **lock);
+
+/* Returns the fencing token if the caller holds the lock now, otherwise 0. */
+uint64_t coat_lock_token(const struct coat_lock *lock);
+
+/* Release the lock, or stop waiting for it; also from its callbacks. These are
+ * not called any more. `on_released` (may be NULL) is called when the lock is
+ * freed. Wait for that before you close the client. */
+void coat_lock_release(struct coat_lock *lock, coat_on_close *on_released,
+                       void *user);
+
 /* ---- elections ---- */
 
 /* Choose one leader among several programs: a lock that the library takes when

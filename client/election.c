@@ -5,7 +5,8 @@
  *      \                         |
  *       `------- end ------------+--> ENDING --given back--> gone
  *
- * acquire.h takes the lock and gives it back.
+ * acquire.h takes the lock and gives it back. A coat_lock is an election for
+ * one term: it is OVER where an election would try again.
  *
  * One request is under way at most. `until` is when our time is over by this
  * machine's clock, counted from before the request that took or kept the lock
@@ -25,13 +26,14 @@
 #include "proto/base/planted.h"
 
 enum { TTL_MIN = 100, TRY_EVERY_MAX = 500 };
-enum election_state { TRYING, LEADING, ENDING };
+enum election_state { TRYING, LEADING, OVER, ENDING };
 
 struct coat_election {
     struct coat_client *client;
     struct buf name, owner;
-    uint64_t ttl;
+    uint64_t ttl, patience;
     coat_on_election *on_change;
+    coat_on_reply *on_acquired, *on_lost; /* only of a coat_lock */
     void *user;
     coat_on_close *on_end;
     void *end_user;
@@ -43,6 +45,10 @@ struct coat_election {
     enum coat_status status; /* of the last request */
     char detail[COAT_ERROR_MAX];
     uv_timer_t timer;
+};
+
+struct coat_lock {
+    struct coat_election election;
 };
 
 static void on_timer(uv_timer_t *timer);
@@ -75,18 +81,20 @@ static void gone(struct coat_election *e)
     uv_close((uv_handle_t *)&e->timer, on_timer_closed);
 }
 
-static void tell(struct coat_election *e, uint64_t token)
-{
-    if (e->on_change)
-        e->on_change(token, e->user);
-}
-
 /* Our time is over, or the lock is somebody else's. The token is kept: if it is
  * still good the lock can be kept with it. */
 static void step_down(struct coat_election *e)
 {
-    e->state = TRYING;
-    tell(e, 0);
+    const struct coat_reply why = {
+        .status = e->token ? COAT_TIMEOUT : COAT_NOT_MET,
+        .detail = e->token ? "the lock was not renewed in time"
+                           : "the lock has expired, or was deleted"};
+
+    e->state = e->on_acquired ? OVER : TRYING;
+    if (e->on_lost)
+        e->on_lost(&why, e->user);
+    else if (e->on_change)
+        e->on_change(0, e->user);
 }
 
 /* Look again then, but not later than when our time is over. */
@@ -108,6 +116,11 @@ static void on_tried(struct coat_election *e, const struct coat_reply *reply)
         if (lost)
             e->token = 0;
         wait_for(e, kept ? 0 : MIN_OF(e->ttl / 4, (uint64_t)TRY_EVERY_MAX));
+        if (e->on_acquired) {
+            e->state = OVER;
+            e->on_acquired(&(struct coat_reply){.status = e->status,
+                                                .detail = e->detail}, e->user);
+        }
         return;
     }
     e->token = reply->version;
@@ -118,7 +131,11 @@ static void on_tried(struct coat_election *e, const struct coat_reply *reply)
     }
     e->state = LEADING;
     lead_on(e, e->ttl / 3);
-    tell(e, e->token);
+    if (e->on_acquired)
+        e->on_acquired(&(struct coat_reply){.version = e->token, .detail = ""},
+                       e->user);
+    else if (e->on_change)
+        e->on_change(e->token, e->user);
 }
 
 static void on_kept(struct coat_election *e, const struct coat_reply *reply)
@@ -156,7 +173,7 @@ static void on_reply(const struct coat_reply *reply, void *user)
         give_back(e);
     } else if (e->state == LEADING) {
         on_kept(e, reply);
-    } else {
+    } else if (e->state == TRYING) {
         on_tried(e, reply);
     }
 }
@@ -166,7 +183,7 @@ static void on_progress(const struct acquire_result *r, void *user)
     note(user, r->status, r->detail);
 }
 
-static void on_acquired(const struct acquire_result *r, void *user)
+static void on_result(const struct acquire_result *r, void *user)
 {
     struct coat_election *e = user;
 
@@ -195,10 +212,11 @@ static enum coat_status ask(struct coat_election *e)
 {
     const struct coat_write with = {.flags = COAT_IF_VERSION,
                                     .if_version = e->token, .ttl = e->ttl};
+    const unsigned soon = (unsigned)MIN_OF(MAX_OF(e->ttl / 2, 50u), 10000u);
     const struct acquire_request q = {
         .name = bytes_of(&e->name), .owner = bytes_of(&e->owner), .ttl = e->ttl,
-        .how.timeout = (unsigned)MIN_OF(MAX_OF(e->ttl / 2, 50u), 10000u),
-        .patience = UINT64_MAX, .on_result = on_acquired,
+        .how.timeout = e->on_acquired && !e->token ? 0 : soon,
+        .patience = e->patience, .on_result = on_result,
         .on_progress = on_progress, .user = e};
 
     e->asked_at = lease_now();
@@ -211,23 +229,50 @@ static void on_timer(uv_timer_t *timer)
 {
     struct coat_election *e = timer->data;
 
-    if (e->state == ENDING)
-        return;
-    if (e->state == LEADING && lease_now() >= e->until) {
+    if (e->state == LEADING && lease_now() >= e->until)
         step_down(e);
-        if (e->state == ENDING)
-            return; /* the callback ended it */
-    }
+    if (e->state >= OVER)
+        return;
     if (!e->asked) {
         enum coat_status refusal = ask(e);
         e->asked = !refusal;
         if (refusal)
             note(e, refusal, coat_client_refusal(e->client));
+        if (refusal && e->on_acquired && e->state == TRYING) {
+            on_tried(e, &(struct coat_reply){.status = refusal});
+            return;
+        }
     }
     if (e->state == LEADING)
         lead_on(e, e->ttl / 3);
     else if (!e->asked)
         wait_for(e, MIN_OF(e->ttl / 4, (uint64_t)TRY_EVERY_MAX));
+}
+
+/* Returns NULL if an argument is out of range, or does not fit in memory. */
+static struct coat_election *make(struct coat_client *client,
+                                  struct coat_bytes name,
+                                  struct coat_bytes owner, uint64_t ttl,
+                                  void *user)
+{
+    struct coat_election *e;
+
+    if (!name.size || name.size > KEY_BYTES_MAX ||
+        owner.size > VALUE_BYTES_MAX || ttl < TTL_MIN ||
+        !headroom_for(2 * (name.size + owner.size)))
+        return NULL;
+    e = xcalloc(1, sizeof(struct coat_lock));
+    e->client = client;
+    buf_append(&e->name, name.data, name.size);
+    if (owner.size)
+        buf_append(&e->owner, owner.data, owner.size);
+    e->ttl = ttl;
+    e->patience = UINT64_MAX;
+    e->user = user;
+    if (uv_timer_init(client->loop, &e->timer))
+        abort(); /* libuv knows no failure here */
+    e->timer.data = e;
+    return e;
 }
 
 struct coat_election *coat_election_new(struct coat_client *client,
@@ -236,24 +281,12 @@ struct coat_election *coat_election_new(struct coat_client *client,
                                         coat_on_election *on_change,
                                         void *user)
 {
-    struct coat_election *e;
+    struct coat_election *e = make(client, name, owner, ttl, user);
 
-    if (!name.size || name.size > KEY_BYTES_MAX ||
-        owner.size > VALUE_BYTES_MAX || ttl < TTL_MIN ||
-        !headroom_for(2 * (name.size + owner.size)))
-        return NULL;
-    e = xcalloc(1, sizeof *e);
-    e->client = client;
-    buf_append(&e->name, name.data, name.size);
-    if (owner.size)
-        buf_append(&e->owner, owner.data, owner.size);
-    e->ttl = ttl;
-    e->on_change = on_change;
-    e->user = user;
-    if (uv_timer_init(client->loop, &e->timer))
-        abort(); /* libuv knows no failure here */
-    e->timer.data = e;
-    wait_for(e, 0);
+    if (e) {
+        e->on_change = on_change;
+        wait_for(e, 0);
+    }
     return e;
 }
 
@@ -285,4 +318,47 @@ enum coat_status coat_election_status(const struct coat_election *e)
 const char *coat_election_detail(const struct coat_election *e)
 {
     return e->detail;
+}
+
+/* ---- locks ---- */
+
+enum coat_status coat_lock_acquire(struct coat_client *client,
+                                   struct coat_bytes name,
+                                   struct coat_bytes owner, uint64_t ttl,
+                                   uint64_t patience,
+                                   coat_on_reply *on_acquired,
+                                   coat_on_reply *on_lost, void *user,
+                                   struct coat_lock **lock)
+{
+    const struct acquire_request q = {.name = name, .owner = owner, .ttl = ttl};
+    enum coat_status rv = (enum coat_status)acquire_admit(client, &q);
+    struct coat_election *e;
+
+    *lock = NULL;
+    if (rv)
+        return rv;
+    if (ttl < TTL_MIN || !on_acquired) {
+        client->why = "a lock needs on_acquired, and a ttl of at least 100 ms";
+        return COAT_INVALID;
+    }
+    e = make(client, name, owner, ttl, user);
+    if (!e)
+        return COAT_NO_MEMORY;
+    e->patience = patience;
+    e->on_acquired = on_acquired;
+    e->on_lost = on_lost;
+    wait_for(e, 0);
+    *lock = CONTAINER_OF(e, struct coat_lock, election);
+    return COAT_OK;
+}
+
+uint64_t coat_lock_token(const struct coat_lock *lock)
+{
+    return coat_election_token(&lock->election);
+}
+
+void coat_lock_release(struct coat_lock *lock, coat_on_close *on_released,
+                       void *user)
+{
+    coat_election_end(&lock->election, on_released, user);
 }

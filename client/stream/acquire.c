@@ -334,7 +334,8 @@ void acquire_cancel(struct acquisition *a)
     flow_resume(&a->flow);
 }
 
-static enum status admit(struct coat_client *c, const struct acquire_request *q)
+enum status acquire_admit(struct coat_client *c,
+                          const struct acquire_request *q)
 {
     const struct operation o = {.op = OP_SET,
                                 .flags = OPERATION_TTL,
@@ -354,7 +355,7 @@ enum coat_status acquire_start(struct coat_client *c,
                                const struct acquire_request *q,
                                struct acquisition **out)
 {
-    enum status st = admit(c, q);
+    enum status st = acquire_admit(c, q);
     struct acquisition *a;
 
     if (st)
@@ -376,7 +377,7 @@ enum coat_status acquire_start(struct coat_client *c,
         a->result_by = after(a->ends, q->how.timeout ? q->how.timeout
                                                      : c->settings.timeout.ms);
     if (flow_open(&a->flow, c) != STATUS_OK)
-        abort(); /* admit() has checked that the client is open */
+        abort(); /* the client was just found to be open */
     if (q->release)
         acquire_cancel(a);
     send_request(a);

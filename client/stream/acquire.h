@@ -46,6 +46,9 @@ struct acquire_request {
     void *user;
 };
 
+/* Returns OK if acquire_start() would accept `q`, or else sets the refusal. */
+enum status acquire_admit(struct coat_client *c,
+                          const struct acquire_request *q);
 /* On failure, sets the client's refusal and calls nothing. If the client's
  * timeout is firm, the result comes at most that long after `patience`. */
 MUST_CHECK enum coat_status acquire_start(struct coat_client *c,

@@ -227,3 +227,95 @@ TEST(it_says_why_it_does_not_lead)
     run_until(&t->loop, &a.ended);
     stop(t);
 }
+
+/* ---- locks ---- */
+
+struct holding {
+    struct coat_lock *lock;
+    enum coat_status status;
+    uint64_t token;
+    unsigned calls;
+    bool answered, lost, released;
+};
+
+static void on_acquired(const struct coat_reply *reply, void *user)
+{
+    struct holding *h = user;
+
+    h->status = reply->status;
+    h->token = reply->version;
+    h->answered = true;
+    h->calls++;
+}
+
+static void on_lost(const struct coat_reply *reply, void *user)
+{
+    struct holding *h = user;
+
+    assert_int_equal(coat_lock_token(h->lock), 0);
+    h->status = reply->status;
+    h->lost = true;
+    h->calls++;
+}
+
+static void on_released(void *user)
+{
+    ((struct holding *)user)->released = true;
+}
+
+static void acquire(struct fixture *t, struct holding *h, uint64_t ttl)
+{
+    assert_int_equal(coat_lock_acquire(t->c, COAT_STR("boss"), COAT_STR("me"),
+                                       ttl, 0, on_acquired, on_lost, h,
+                                       &h->lock),
+                     COAT_OK);
+    run_until(&t->loop, &h->answered);
+}
+
+static void release(struct fixture *t, struct holding *h)
+{
+    coat_lock_release(h->lock, on_released, h);
+    run_until(&t->loop, &h->released);
+}
+
+/* Broken: two would hold the lock, or the one that was refused would release
+ * it, or it would stay taken. */
+TEST(a_lock_has_one_holder_until_it_is_released)
+{
+    struct fixture *t = begin_once(1);
+    struct holding a = {0}, b = {0};
+
+    acquire(t, &a, 600000);
+    assert_true(a.token > 0);
+    acquire(t, &b, 600000);
+    assert_int_equal(b.status, COAT_NOT_MET);
+    assert_int_equal(coat_lock_token(b.lock), 0);
+    release(t, &b);
+    assert_string_equal(fake_value(&t->f, "boss"), "me");
+    assert_int_equal(coat_lock_token(a.lock), a.token);
+    release(t, &a);
+    assert_null(fake_value(&t->f, "boss"));
+    assert_int_equal(coat_lock_acquire(t->c, COAT_STR("x"), COAT_STR("me"), 99,
+                                       0, on_acquired, NULL, &a, &a.lock),
+                     COAT_INVALID);
+    stop(t);
+}
+
+/* Broken: a holder would not hear of its loss, or get the lock again. */
+TEST(a_lost_lock_is_reported_once)
+{
+    struct fixture *t = begin_once(1);
+    struct holding a = {0};
+
+    acquire(t, &a, 400);
+    t->f.nodes[0].mode = FAKE_HOLD;
+    run_until(&t->loop, &a.lost);
+    assert_int_equal(a.status, COAT_TIMEOUT);
+    t->f.nodes[0].mode = FAKE_SERVE;
+    fake_release(&t->f.nodes[0], false);
+    assert_int_equal(set(t, "later", "1").status, COAT_OK);
+    assert_int_equal(coat_lock_token(a.lock), 0);
+    release(t, &a);
+    assert_int_equal(a.calls, 2);
+    stop(t);
+}

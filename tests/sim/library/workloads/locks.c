@@ -1,5 +1,5 @@
-/* locks.c - two programs hold an election, and two take the same lock with
- * blocking calls. Each holder writes a key with its fencing token.
+/* locks.c - two programs hold an election, or take its lock asynchronously, and
+ * two take it with blocking calls. Each holder writes a key with its token.
  *
  * No two programs hold the lock at a time, even if one is paused, unless clocks
  * jump. Tokens rise, and no write with an older token follows a newer one. */
@@ -10,7 +10,10 @@ enum { ELECTORS = 2, PROGRAMS = 4, TTL_MS = 600, LEASE_MS = TTL_MS / 10 * 9 };
 static struct holder {
     struct program *program;
     struct coat_election *election;
+    struct coat_lock *lock;
     bool ending;
+    bool believes;  /* its lock was acquired, and not reported lost */
+    bool over;      /* its lock was refused or lost */
     uint64_t token; /* the last one that it got */
     uint64_t until; /* of a lock: it was promised to last so long */
 } holders[PROGRAMS];
@@ -19,6 +22,8 @@ static uint64_t fenced_version, fenced_token; /* of the latest write */
 
 static bool holds(const struct holder *h)
 {
+    if (h->lock)
+        return coat_lock_token(h->lock);
     return h->election ? coat_election_token(h->election)
                        : app_now() < h->until;
 }
@@ -68,15 +73,57 @@ static void on_left(void *user)
     struct holder *h = user;
 
     h->election = NULL;
-    h->ending = false;
+    h->lock = NULL;
+    h->ending = h->believes = h->over = false;
     h->program->pending--;
 }
 
 static void leave(struct holder *h)
 {
+    if (h->ending)
+        return;
     h->ending = true;
     h->program->pending++;
-    coat_election_end(h->election, on_left, h);
+    if (h->lock)
+        coat_lock_release(h->lock, on_left, h);
+    else
+        coat_election_end(h->election, on_left, h);
+}
+
+static void on_locked(const struct coat_reply *r, void *user)
+{
+    struct holder *h = user;
+
+    if (h->believes || h->over || h->ending ||
+        coat_lock_token(h->lock) != r->version)
+        app_fail("program %u is told of a lock that it does not have",
+                 h->program->number);
+    h->over = r->status;
+    h->believes = !r->status;
+    if (r->status)
+        return;
+    program_outcome(h->program, app_now(), COAT_OK, "");
+    on_acquired(h, r->version);
+}
+
+static void on_lost(const struct coat_reply *r UNUSED, void *user)
+{
+    struct holder *h = user;
+
+    if (!h->believes || h->ending || holds(h))
+        app_fail("program %u is told of a loss wrongly", h->program->number);
+    h->believes = false;
+    h->over = true;
+    if (app_draw(2))
+        leave(h);
+}
+
+static void take(struct holder *h)
+{
+    if (coat_lock_acquire(h->program->client, COAT_STR("lock"),
+                          COAT_STR("async"), TTL_MS, app_draw(4) * TTL_MS,
+                          on_locked, on_lost, h, &h->lock))
+        app_fail("the lock of program %u is refused", h->program->number);
 }
 
 static void join(struct holder *h)
@@ -95,9 +142,9 @@ static void step_elector(struct program *p, struct holder *h)
 {
     const struct coat_write fence = {.flags = COAT_IF_FENCE, .fence = h->token};
 
-    if (!h->election)
-        join(h);
-    else if (!h->ending && !app_draw(holds(h) ? 6 : 40))
+    if (!h->election && !h->lock)
+        (app_draw(2) ? join : take)(h);
+    else if (!h->ending && !app_draw(h->over ? 2 : holds(h) ? 6 : 40))
         leave(h);
     else if (h->token && !p->pending)
         program_submitted(coat_set_with(p->client, COAT_STR("guarded"),
@@ -167,6 +214,10 @@ static bool has_leader(struct trial *t UNUSED, void *arg UNUSED)
 static void check(struct program *p)
 {
     holders[0].program = p;
+    if (holders[0].lock) {
+        leave(&holders[0]);
+        program_wait(p);
+    }
     if (!holders[0].election)
         join(&holders[0]);
     program_wait(p);
@@ -174,7 +225,7 @@ static void check(struct program *p)
     if (!clocks_have_jumped())
         trial_wait(apps.trial, 15000, has_leader, NULL, "an elected program");
     for (struct holder *h = holders; h < holders + ELECTORS; h++) {
-        if (!h->election)
+        if (!h->election && !h->lock)
             continue;
         program_enter(h->program);
         leave(h);
