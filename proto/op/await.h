@@ -32,8 +32,11 @@
  *   LOCK      `key` is absent, or its deletion has been proposed, and no waiter
  *             has an earlier `since`. The waiter then sends a ticketed SET. It
  *             keeps its place for a second after any reply, also a TIMEOUT.
- *             From feature level 10 on
- *   OVER      ends the wait with this id on `key`. Returns OK
+ *             From level 11, `after` may name the waiter. Its place then stays
+ *             vacant for AWAIT_PLACE_MS, for another wait with that name. That
+ *             wait gets OK, with the `since` of its new place as the version
+ *   OVER      ends the wait with this id on `key`. Returns OK. If `after` is
+ *             set, a named waiter leaves its place vacant
  *
  * ELEMENTS, CHANGE and GROUP may be a BATCH: the value
  * continues with more keys of the same group, each a u16 size and the key. A
@@ -41,8 +44,9 @@
  * ready, with a version that covers all its keys. It gets MOVED if any key is
  * in another group. Its OVER names only `key`.
  *
- * A TICKETED SET has only the flags IF_ABSENT and TTL, and a wait's id as its
- * `argument`. It gets NOT_MET if another wait is first in the key's queue.
+ * A TICKETED SET has only the flags IF_ABSENT, TTL and perhaps ONCE, and a
+ * wait's id as its `argument`. It gets NOT_MET if another wait is first in the
+ * key's queue. Vacant places do not count.
  *
  * The value of a reply to KEY_EVENTS:
  *
@@ -91,6 +95,7 @@ enum {
      * gone, and how long a stopping node owes replies. */
     AWAIT_CLIENT_MS = 1000,
     AWAIT_CLAIM_MS = 1000,
+    AWAIT_PLACE_MS = 10000,
     /* A silent wait proves nothing, because its leader may be out of reach. A
      * command therefore times out with null only if it has found its keys empty
      * at most this long before. Workers that poll each second read no more. */
@@ -125,7 +130,8 @@ static inline bool await_is_filtered(const struct await *a)
 static inline bool await_is_ticketed(const struct operation *o)
 {
     return o->op == OP_SET && o->argument &&
-           o->flags == (OPERATION_IF_ABSENT | OPERATION_TTL);
+           (o->flags & ~(uint32_t)OPERATION_ONCE) ==
+               (OPERATION_IF_ABSENT | OPERATION_TTL);
 }
 
 /* Encodes `a` without `more_keys` and `filter`. The result borrows the key and

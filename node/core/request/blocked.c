@@ -57,6 +57,28 @@ static void end(struct shard *s, struct wait *w, enum status why,
     wait_drop(s->blocked, w);
 }
 
+/* Ends the wait of a client that is gone, and may return. */
+static void vacate(struct shard *s, struct wait *w, enum status why,
+                   struct effects *fx)
+{
+    refuse(s, w, why, fx);
+    if (w->asked.kind != AWAIT_LOCK || !w->asked.after || w->vacant) {
+        wait_drop(s->blocked, w);
+        return;
+    }
+    ends_at(s->blocked, w, instant_add(s->now, MS(AWAIT_PLACE_MS)));
+    wait_vacate(s->blocked, w);
+}
+
+/* Answers a wait for a lock, which keeps its place for a while. */
+static void reply_and_keep(struct shard *s, struct wait *w, enum status st,
+                           struct effects *fx)
+{
+    refuse(s, w, st, fx);
+    w->woken = true;
+    ends_at(s->blocked, w, instant_add(s->now, MS(AWAIT_CLAIM_MS)));
+}
+
 struct blocked *blocked_new(void)
 {
     struct blocked *b = xcalloc(1, sizeof *b);
@@ -153,6 +175,20 @@ static void begin(struct blocked *b, struct wait *w, const struct routed *q,
     queue_mark(b, w->queue);
 }
 
+/* Gives a named waiter its former place, and tells it that place's `since`,
+ * which it needs at the next leader. */
+static void take_back(struct shard *s, struct wait *w, const struct await *a,
+                      struct effects *fx)
+{
+    wait_inherit(s->blocked, w);
+    if (!w->asked.since || w->asked.since >= a->since)
+        return;
+    replies_send(s, w->from, OP_AWAIT,
+                 &(struct reply){.version = w->asked.since}, fx);
+    w->woken = true;
+    reply_and_keep(s, w, STATUS_OK, fx);
+}
+
 static void take_one(struct shard *s, struct replica *r, const struct routed *q,
                      const struct await *a, struct effects *fx)
 {
@@ -162,7 +198,8 @@ static void take_one(struct shard *s, struct replica *r, const struct routed *q,
     struct wait *w = wait_find(b, a->id);
 
     if (w && (answered || !is_for(w, q))) {
-        end(s, w, STATUS_CANCELLED, fx);
+        (a->kind == AWAIT_OVER && a->after ? vacate : end)(
+            s, w, STATUS_CANCELLED, fx);
         w = NULL;
     }
     if (!answered && !w &&
@@ -192,6 +229,8 @@ static void take_one(struct shard *s, struct replica *r, const struct routed *q,
         w = wait_new(b, queue_for(s, q, a->key), a, NULL);
     }
     begin(b, w, q, a);
+    if (a->kind == AWAIT_LOCK && a->after)
+        take_back(s, w, a, fx);
 }
 
 /* Returns true if the memory budget allows a wait on several keys. Key bytes
@@ -438,18 +477,9 @@ static struct wait *first_lock_wait(const struct queue *q)
 {
     struct wait *w = q && q->lock_waits ? TAILQ_FIRST(&q->waits) : NULL;
 
-    while (w && w->asked.kind != AWAIT_LOCK)
+    while (w && (w->asked.kind != AWAIT_LOCK || w->vacant))
         w = TAILQ_NEXT(w, in_queue);
     return w;
-}
-
-/* Answers a wait for a lock, which keeps its place for a while. */
-static void reply_and_keep(struct shard *s, struct wait *w, enum status st,
-                           struct effects *fx)
-{
-    refuse(s, w, st, fx);
-    w->woken = true;
-    ends_at(s->blocked, w, instant_add(s->now, MS(AWAIT_CLAIM_MS)));
 }
 
 /* Returns true if it has woken a wait. */
@@ -512,7 +542,7 @@ void blocked_check_ticket(struct shard *s, struct routed *q,
         end_handover(s);
     } else if (first && !PLANTED(LOCK_QUEUE_JUMPED)) {
         /* A refusal here would hide the result of an earlier attempt. */
-        o->flags = OPERATION_IF_VERSION | OPERATION_TTL;
+        o->flags ^= OPERATION_IF_ABSENT | OPERATION_IF_VERSION;
         o->if_version = UINT64_MAX;
     }
     o->argument = 0;
@@ -648,8 +678,8 @@ void blocked_peers_changed(struct shard *s)
 {
     for (struct wait *w = LIST_FIRST(&s->blocked->all), *next; w; w = next) {
         next = LIST_NEXT(w, in_all);
-        if (w->woken && !is_reachable(s, w))
-            wait_drop(s->blocked, w);
+        if (w->woken && !w->vacant && !is_reachable(s, w))
+            vacate(s, w, STATUS_OK, NULL); /* it has its reply */
     }
 }
 
@@ -695,10 +725,13 @@ static void sweep(struct shard *s, struct effects *fx)
             instant_reached(s->now, w->until))
             reply_and_keep(s, w, STATUS_TIMEOUT, fx);
         if (instant_reached(s->now, w->until))
-            end(s, w, STATUS_TIMEOUT, fx);
+            vacate(s, w, STATUS_TIMEOUT, fx);
         else
             earliest = instant_min(earliest, w->until);
     }
+    if (due) /* it may have left a vacant place */
+        earliest =
+            instant_min(earliest, instant_add(s->now, MS(AWAIT_PLACE_MS)));
     b->next_sweep = (instant){MAX_OF(earliest.ms, s->now.ms + SWEEP_MS)};
 }
 

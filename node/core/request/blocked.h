@@ -20,6 +20,8 @@
  * succeed. It is woken as soon as a DELETE of the key is proposed, and that
  * batch waits briefly, so that both writes share an entry. A wait that times
  * out stays as WOKEN, which keeps its place until the client renews it.
+ * A named waiter that does not leaves a VACANT place, which holds up nobody.
+ * Two live waiters with one name have a place each.
  *
  * This state is not replicated. A refused client retries at the next leader
  * with the same `since`, and so keeps its position.

@@ -199,11 +199,55 @@ void wait_set(struct blocked *b, struct wait *w, const struct await *a)
     w->asked.kind = a->kind;
     w->asked.type = a->type;
     w->asked.takes = a->takes;
-    w->asked.since = a->since;
+    if (a->kind != AWAIT_LOCK || !a->after || !w->asked.since)
+        w->asked.since = a->since; /* else it may have inherited its place */
     w->asked.after = a->after;
     blob_unref(w->filter);
     w->filter = await_is_filtered(a) ? blob_copy(a->filter) : NULL;
-    w->quiet = w->overdue = false;
+    w->quiet = w->overdue = w->vacant = false;
+}
+
+/* ---- vacant places ---- */
+
+/* The id of a vacant place. The queue's seed keeps clients from guessing it. */
+static uint64_t place_of(const struct wait *w)
+{
+    return w->asked.after ^ w->queue->by_key.hash;
+}
+
+static void succeed(struct blocked *b, struct wait *heir, struct wait *w)
+{
+    TAILQ_REMOVE(&w->queue->waits, heir, in_queue);
+    TAILQ_INSERT_BEFORE(w, heir, in_queue);
+    heir->asked.since = w->asked.since;
+    wait_drop(b, w);
+}
+
+void wait_vacate(struct blocked *b, struct wait *w)
+{
+    struct wait *heir = TAILQ_NEXT(w, in_queue);
+
+    /* The waiter may have returned before it was missed. */
+    while (heir && (heir->asked.kind != AWAIT_LOCK || heir->vacant ||
+                    heir->asked.after != w->asked.after))
+        heir = TAILQ_NEXT(heir, in_queue);
+    if (heir) {
+        succeed(b, heir, w);
+        return;
+    }
+    w->woken = w->vacant = true;
+    hash_table_remove(&b->ids, &w->by_id);
+    hash_table_add(&b->ids, &w->by_id, place_of(w));
+    queue_mark(b, w->queue);
+}
+
+void wait_inherit(struct blocked *b, struct wait *w)
+{
+    struct wait *place = wait_find(b, place_of(w));
+
+    if (place && place->vacant && place->queue == w->queue &&
+        place->asked.since <= w->asked.since)
+        succeed(b, w, place);
 }
 
 /* ---- batches ---- */

@@ -50,6 +50,7 @@ struct wait {
     bool quiet;          /* there are changes, but none matches */
     bool overdue;        /* an empty reply is due */
     bool woken;
+    bool vacant; /* only the place of a lock's waiter is left; it is `woken` */
     instant until;
 };
 
@@ -112,6 +113,11 @@ struct wait *wait_new(struct blocked *b, struct queue *q, const struct await *a,
 void wait_set(struct blocked *b, struct wait *w, const struct await *a);
 /* Releases the elements that `w` claimed when it was woken. */
 void wait_unclaim(struct blocked *b, struct wait *w);
+/* Leaves only the place of `w`, a named waiter for a lock that has its reply.
+ * If a later waiter has that name, it moves up instead, and `w` is freed. */
+void wait_vacate(struct blocked *b, struct wait *w);
+/* Moves `w` to a vacant place with its name, if there is one ahead of it. */
+void wait_inherit(struct blocked *b, struct wait *w);
 /* Frees `w` without a reply. */
 void wait_drop(struct blocked *b, struct wait *w);
 

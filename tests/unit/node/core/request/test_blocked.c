@@ -739,6 +739,80 @@ TEST(an_expired_wait_keeps_its_place_for_a_second)
     end();
 }
 
+enum { NAME = 77 };
+
+static void waits_by_name(struct sim_node *door, unsigned i, uint64_t since)
+{
+    send_await(door, (struct await){.kind = AWAIT_LOCK, .id = i, .key = key,
+                                    .since = since, .after = NAME}, AWAIT_MS);
+    trial_run(&t, 20);
+}
+
+static void disconnects(struct sim_node *door, unsigned i)
+{
+    send_await(door, (struct await){.kind = AWAIT_OVER, .id = i, .key = key,
+                                    .after = NAME}, AWAIT_MS);
+    trial_run(&t, 20);
+}
+
+/* Would break: a waiter that returns at another node goes to the end of the
+ * line, or does not learn the place that it must claim at the next leader. */
+TEST(a_named_waiter_returns_to_its_place)
+{
+    struct sim_node *leader = begin(), *other = trial_other(&t, leader);
+
+    assert_int_equal(try_lock(leader, 9, 60000), STATUS_OK);
+    waits_by_name(leader, 0, 10);
+    disconnects(leader, 0);
+    trial_run(&t, AWAIT_PLACE_MS - CALM_MS);
+    waits_for_lock(leader, 1, 20);
+    waits_by_name(other, 2, 30);
+    assert_int_equal(waits[2].version, 10);
+    waits_by_name(other, 2, 10);
+    call("del", NULL);
+    assert_waits("x-w");
+    assert_int_equal(try_lock(leader, 1, 60000), STATUS_NOT_MET);
+    assert_int_equal(try_lock(other, 2, 60000), STATUS_OK);
+    end();
+}
+
+/* Would break: an absent waiter blocks the lock, its place stays forever, or a
+ * wait that has ended leaves one. */
+TEST(a_vacant_place_holds_up_nobody)
+{
+    struct sim_node *leader = begin();
+
+    waits_by_name(leader, 1, 10);
+    is_over(leader, 1);
+    trial_run(&t, 20);
+    assert_int_equal(kept_by(leader), 0);
+    waits_by_name(leader, 1, 10); /* it is woken, and never answers */
+    trial_run(&t, AWAIT_CLAIM_MS + CALM_MS);
+    assert_int_equal(try_lock(leader, 9, 60000), STATUS_OK);
+    assert_int_equal(kept_by(leader), 1);
+    trial_run(&t, AWAIT_PLACE_MS);
+    assert_int_equal(kept_by(leader), 0);
+    end();
+}
+
+/* Would break: a second live waiter with the same name passes others, or a
+ * waiter that returns before it is missed loses its place. */
+TEST(only_a_missed_waiter_passes_on_its_place)
+{
+    struct sim_node *leader = begin();
+
+    assert_int_equal(try_lock(leader, 9, 60000), STATUS_OK);
+    waits_by_name(leader, 0, 10);
+    send_await(leader, (struct await){.kind = AWAIT_LOCK, .id = 1, .key = key,
+                                      .since = 20}, AWAIT_MS);
+    waits_by_name(leader, 2, 30);
+    call("del", NULL);
+    assert_waits("w--");
+    trial_run(&t, AWAIT_CLAIM_MS);
+    assert_waits("w-w");
+    end();
+}
+
 static unsigned answered, step_answers_max, before_bystander;
 
 static void count_step_answers(void *arg UNUSED, struct sim_loop *l UNUSED)
