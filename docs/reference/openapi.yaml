@@ -349,6 +349,7 @@ paths:
         schema: {type: string}
       - $ref: "#/components/parameters/keyspace"
       - $ref: "#/components/parameters/timeout_ms"
+      - $ref: "#/components/parameters/idempotency_key"
     post:
       operationId: acquireLock
       summary: Acquire a lock; ttl_ms is required, and at least 10
@@ -374,6 +375,7 @@ paths:
                   token: {type: string, pattern: "^[0-9]+$"}
                   valid_ms: {type: integer}
         "409": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
     put:
       operationId: renewLock

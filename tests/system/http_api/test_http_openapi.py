@@ -14,6 +14,7 @@ STALE, ANY = {"If-Match": '"0"'}, {"If-None-Match": "*"}
 COMMANDS = [["SET", "r", {"base64": "/w=="}], ["INCR", "r"], ["MGET", "x", 1]]
 DOC = "/v1/json/d"
 LOCK = "/v1/locks/l?ttl_ms=900000"
+ONCE = {"Idempotency-Key": "lock"}
 REQUESTS = [
     ("PUT", "/v1/kv/a?ttl_ms=900000", b"1"), ("PUT", "/v1/kv/%ff", b"\0"),
     ("GET", "/v1/kv/a"), ("GET", "/v1/kv/a", None, ANY), ("GET", "/v1/kv/b"),
@@ -35,7 +36,7 @@ REQUESTS = [
     ("GET", "/v1/kv?delimiter=a"), ("GET", "/v1/kv?delimiter=%ff"),
     ("GET", "/v1/kv"), ("GET", "/v1/kv?limit=1"),
     ("DELETE", "/v1/kv/a"), ("DELETE", "/v1/kv/a"),
-    ("POST", LOCK), ("POST", LOCK), ("PUT", LOCK + "&token=1"),
+    ("POST", LOCK, None, ONCE), ("POST", LOCK), ("PUT", LOCK + "&token=1"),
     ("DELETE", "/v1/locks/l?token=1"),
     ("DELETE", "/v1/kv"), ("DELETE", "/v1/kv?prefix=r"),
     ("DELETE", "/v1/kv?all=1&dry_run=1"),
@@ -126,7 +127,9 @@ def the_openapi_file_describes_the_server():
         expect(h.request("GET", "/v1/openapi.yaml").body == text, "not served")
         seen = {check_request(h, paths, validate, *r) for r in REQUESTS}
         token = "token=" + h.request("GET", "/v1/kv/l").headers["ETag"][1:-1]
-        for r in ("PUT", f"{LOCK}&{token}"), ("DELETE", "/v1/locks/l?" + token):
+        for r in (("PUT", f"{LOCK}&{token}"),
+                  ("DELETE", "/v1/locks/l?" + token),
+                  ("POST", LOCK, None, ONCE)):
             seen.add(check_request(h, paths, validate, *r))
         page = h.request("GET", "/v1/kv?limit=1").body.splitlines()
         seen.add(check_request(h, paths, validate, "DELETE",

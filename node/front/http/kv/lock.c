@@ -5,9 +5,11 @@
 #include "client/lease.h"
 #include "client/stream/acquire.h"
 #include "node/front/authorize.h"
+#include "node/front/http/idempotency.h"
 #include "node/front/http/kv/format.h"
 #include "node/front/http/kv/kv.h"
 #include "node/front/http/kv/pool.h"
+#include "node/front/once_id.h"
 
 /* Half of a pooled client's requests, so that holders can always release. */
 enum { WAITS_MAX = 2048 };
@@ -17,7 +19,7 @@ struct lock_request {
     struct kv_client *client;
     struct acquisition *acquisition; /* NULL unless one is in progress */
     uint64_t ttl;
-    bool waits;
+    bool takes, waits;
 };
 
 static void on_freed(void *user)
@@ -65,45 +67,30 @@ static void on_acquired(const struct acquire_result *r, void *user)
     k->acquisition = NULL;
     if (!k->x)
         return;
-    if (r->status == COAT_NOT_MET)
+    if (r->status == COAT_NOT_MET && !r->lost)
         exchange_error(k->x, 409, "NOT_MET", r->detail, false);
     else if (r->status == COAT_CANCELLED)
         kv_fail(k->x, COAT_UNAVAILABLE, "the node is stopping");
     else if (r->status)
         kv_fail(k->x, r->status, r->detail);
-    else
+    else if (k->takes)
         grant(k, r);
+    else
+        exchange_respond(k->x, (struct http_response){.code = 204});
     k->x = NULL;
 }
 
-/* Handles the reply to a renewal or a release. */
-static void on_reply(const struct coat_reply *reply, void *user)
+static enum coat_status submit(struct lock_request *k, const struct kv_query *q,
+                               const struct once *id)
 {
-    struct lock_request *k = user;
-
-    if (k->x &&
-        (reply->status == COAT_NOT_MET || reply->status == COAT_NOT_FOUND))
-        kv_fail(k->x, COAT_NOT_MET, "the lock is not held with this token");
-    else if (k->x && reply->status)
-        kv_fail(k->x, reply->status, reply->detail);
-    else if (k->x)
-        exchange_respond(k->x, (struct http_response){.code = 204});
-    on_freed(k);
-}
-
-static enum coat_status submit(struct lock_request *k,
-                               enum kv_operation operation,
-                               const struct kv_query *q)
-{
-    struct coat_client *c = k->client->library;
-    const struct coat_write with = {.flags = COAT_IF_VERSION,
-                                    .ttl = k->ttl,
-                                    .if_version =
-                                        (uint64_t)q->number[KV_TOKEN]};
+    const struct login_context *login = exchange_login(k->x);
+    const struct slice owner = q->text[KV_OWNER];
     struct acquire_request a = {
         .name = kv_bytes(q->text[KV_KEY]),
-        .owner = q->text[KV_OWNER].data ? kv_bytes(q->text[KV_OWNER])
-                                        : COAT_STR(exchange_login(k->x)->from),
+        .owner = owner.data ? kv_bytes(owner) : COAT_STR(login->from),
+        .owner_id = owner.data ? once_of_id(login, owner) : (struct once){0},
+        .id = *id,
+        .token = (uint64_t)q->number[KV_TOKEN],
         .ttl = k->ttl,
         .patience = (uint64_t)q->number[KV_WAIT_MS],
         .how.timeout = (unsigned)q->number[KV_TIMEOUT_MS],
@@ -112,32 +99,24 @@ static enum coat_status submit(struct lock_request *k,
         .user = k};
 
     a.how.lane = k->client->last_lane = k->client->last_lane % UINT_MAX + 1;
-    if (operation == KV_RENEW)
-        return coat_expire(c, a.name, &with, &a.how, on_reply, k);
-    if (operation == KV_UNLOCK)
-        return coat_delete_with(c, a.name, &with, &a.how, on_reply, k);
-    return acquire_start(c, &a, &k->acquisition);
+    return acquire_start(k->client->library, &a, &k->acquisition);
 }
 
 /* Returns why the request is refused, or NULL. */
 static const char *check(const struct http_request *r,
                          enum kv_operation operation, struct kv_query *q)
 {
-    struct slice unused;
-
     if (!kv_query_parse(r, operation, q))
         return q->error;
     if (operation != KV_UNLOCK && q->number[KV_TTL_MS] < LOCK_TTL_MIN)
         return "a lock requires ?ttl_ms=N, with at least 10";
     if (operation != KV_LOCK && !q->number[KV_TOKEN])
         return "PUT and DELETE require ?token=N; use POST to acquire a lock";
-    if (http_field(r, "idempotency-key", &unused))
-        return "a request for a lock takes no Idempotency-Key";
     return NULL;
 }
 
 static void start(struct exchange *x, struct kv_client *client,
-                  enum kv_operation operation, const struct kv_query *q)
+                  const struct kv_query *q, const struct once *id)
 {
     static const struct exchange_events events = {.cancel = on_cancel,
                                                   .stopping = on_stopping};
@@ -147,13 +126,14 @@ static void start(struct exchange *x, struct kv_client *client,
     *k = (struct lock_request){.x = x,
                                .client = client,
                                .ttl = (uint64_t)q->number[KV_TTL_MS],
+                               .takes = !q->number[KV_TOKEN],
                                .waits = q->number[KV_WAIT_MS]};
     client->lock_waits += k->waits;
     if (client->lock_waits > WAITS_MAX) {
         kv_fail(x, COAT_BUSY,
                 "too many requests of this user and host are "
                 "waiting for locks");
-    } else if ((st = submit(k, operation, q))) {
+    } else if ((st = submit(k, q, id))) {
         kv_fail(x, st, coat_client_refusal(client->library));
     } else {
         exchange_defer(x, &events, k);
@@ -169,12 +149,13 @@ void kv_lock(struct exchange *x, const struct http_request *r)
                                                                 : KV_UNLOCK;
     struct kv_query q;
     const char *why = check(r, operation, &q);
-    struct kv_client *client =
-        why ? NULL : kv_pool_acquire(x, r, operation, &q);
+    struct kv_client *client;
+    struct once id;
 
     if (why)
         kv_fail(x, COAT_INVALID, why);
-    else if (client)
-        start(x, client, operation, &q);
+    else if (idempotency_parse(x, r, &id) &&
+             (client = kv_pool_acquire(x, r, operation, &q)))
+        start(x, client, &q, &id);
     buf_release(&q.storage);
 }
