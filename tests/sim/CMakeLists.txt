@@ -48,6 +48,7 @@ add_library(coat_sim_redis OBJECT
   redis/apps/caches.c redis/apps/conflicts.c redis/apps/generated.c
   redis/apps/flushes.c redis/apps/renames.c redis/apps/triples.c
   redis/apps/listings.c redis/apps/moments.c redis/apps/readers.c
+  redis/apps/locks.c
   redis/apps/messages.c redis/apps/pipelines.c redis/apps/queues.c
   redis/apps/registers.c redis/apps/scans.c redis/apps/sentinels.c)
 target_sources(coat_sim_redis PRIVATE
@@ -232,6 +233,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(across_paths --seed 34 --across --seeds 21 --rounds 1 --paths)
   sim_sample(redis_flushes --seed 972 --redis --seeds 7)
   sim_sample(redis_listings --seed 900 --redis --seeds 3)
+  sim_sample(redis_locks --seed 803 --redis --seeds 9)
   sim_sample(redis_moments --seed 883 --redis --seeds 3)
   sim_sample(library --seed 0 --library --seeds 11) # each workload
   sim_sample(library_more --seed 9 --library --seeds 63) # in CI

@@ -62,9 +62,12 @@ static const struct rare_trial *rare_trial_of(uint64_t seed)
     static const struct rare_trial listings = {APP_listings, FEATURE_LEVEL};
     static const struct rare_trial readers = {APP_readers, FEATURE_LEVEL};
     static const struct rare_trial moments = {APP_moments, FEATURE_LEVEL};
+    static const struct rare_trial locks = {APP_locks, FEATURE_LEVEL};
 
     if (seed % 1000 < 900 && seed % 10 == 2)
         return &readers;
+    if (seed % 1000 / 20 == 40)
+        return &locks;
     if (seed % 1000 / 20 == 44)
         return &moments;
     if (seed % 1000 / 10 == 90)
