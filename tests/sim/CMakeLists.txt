@@ -18,7 +18,7 @@ add_library(coat_sim STATIC
   faults/faults_network.c faults/faults_node.c faults/faults_slots.c
   faults/outage.c faults/steward.c
   net/addresses.c net/frames.c net/network.c net/routing.c
-  rows/model.c rows/row_archive.c rows/row_filter.c
+  rows/model.c rows/row_archive.c rows/row_filter.c rows/row_id.c
   rows/row_backup.c rows/row_bank.c rows/row_cache.c rows/row_flush.c
   rows/row_collection.c rows/row_condition.c rows/row_count.c
   rows/row_evaluation.c rows/row_expiry.c rows/row_large.c rows/row_leftover.c

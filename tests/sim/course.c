@@ -220,6 +220,11 @@ static enum wanders draw_across(struct course *x, uint64_t seed)
     return what;
 }
 
+unsigned course_ids(uint64_t seed)
+{
+    return seed % 17 == 14 ? ASKERS_OF_ROW_MAX : 0;
+}
+
 static struct course draw(uint64_t seed, enum wanders what)
 {
     static const unsigned nodes[] = {3, 3, 5, 3, 1, 5, 3, 5};
@@ -275,6 +280,7 @@ static struct course draw(uint64_t seed, enum wanders what)
     draw_groups(&x, seed, what);
     if (o->across)
         o->level = FEATURE_LEVEL;
+    x.askers[ROW_ids] = course_ids(seed);
     o->no_controller &= o->level < FEATURE_LEVEL;
     return x;
 }

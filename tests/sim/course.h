@@ -41,6 +41,8 @@ struct course {
 
 /* The trial of this seed. */
 struct course course_of(uint64_t seed);
+/* Returns the askers of the row `ids`. */
+unsigned course_ids(uint64_t seed);
 /* What comes and goes: in some trials nodes and replicas, in some of these
  * slots, in some of these groups, too; or always, wherever it may, ... */
 enum wanders {

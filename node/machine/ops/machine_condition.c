@@ -9,8 +9,8 @@
 
 #include <assert.h>
 
-static const uint64_t fence_keep_ms = 25 * 3600 * 1000;
-static const uint64_t fence_renew_ms = 24 * 3600 * 1000;
+static const uint64_t fence_keep_ms = UINT64_C(25) * 3600 * 1000;
+static const uint64_t fence_renew_ms = UINT64_C(24) * 3600 * 1000;
 
 enum status machine_conditions(const struct operation *o,
                                const struct current *c)

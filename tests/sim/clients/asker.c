@@ -480,7 +480,7 @@ static void not_before_it_was_asked(struct asker *x, const struct reply *r)
         !(x->kind == &row_renames.asker && x->of->c->now - x->began > 15000))
         bad(x, r, "executed after its not_after");
     if (write && x->o.op != OP_EXPIRE && x->o.op != OP_KEYSPACE &&
-        r->status == STATUS_OK &&
+        r->status == STATUS_OK && !r->repeated &&
         r->version && r->version >> 10 <= x->floor_index)
         bad(x, r, "ordered before what was heard when it was asked");
 }

@@ -27,6 +27,7 @@
  *   archive     every cut is a state that the cluster had       row_archive.c
  *   flushes     a flush removes all earlier keys at one moment  row_flush.c
  *   filters     a Bloom filter forgets no item                  row_filter.c
+ *   ids         a write under an ID counts once, in any session row_id.c
  *
  * A row says what its askers (asker.h) ask, judges every answer at once, and
  * whenever the cluster is quiet compares what it knows with what the stores
@@ -66,7 +67,8 @@
     X(archive)                                                                 \
     X(renames)                                                                 \
     X(flushes)                                                                 \
-    X(filters)
+    X(filters)                                                                 \
+    X(ids)
 
 enum row_number {
 #define X(name) ROW_##name,

@@ -58,6 +58,7 @@ struct course standby_course(uint64_t seed)
     x.askers[ROW_renames] = seed % 3 == 2 ? 2 : 0;
     x.askers[ROW_flushes] = seed % 5 == 3 ? ASKERS_OF_ROW_MAX : 0;
     x.askers[ROW_filters] = seed % 7 == 5 ? ASKERS_OF_ROW_MAX : 0;
+    x.askers[ROW_ids] = course_ids(seed);
     x.asker_pause_max += 30;
     x.standby = true;
     x.rounds = seed % 2 ? 1 : 2;

@@ -3,6 +3,9 @@
 
 #include <stdio.h>
 
+#include "node/store/layout.h"
+#include "proto/op/guard.h"
+
 #define STORE_TEST(f) TEST_WITH(f, fixture_setup, fixture_teardown)
 
 /* The loop reads with CACHE_ONLY: it must say INCOMPLETE instead of waiting,
@@ -187,6 +190,29 @@ STORE_TEST(the_row_cache_forgets_what_is_written)
     assert_int_equal(store_flush_wait(f->store), STATUS_OK);
     expect(f->store, NULL, "c", NULL);
     expect(f->store, NULL, "d", "1");
+}
+
+/* Broken: each write under an ID would push a key out of the cache. */
+STORE_TEST(the_records_of_ids_stay_out_of_the_row_cache)
+{
+    struct fixture *f = *state;
+    struct store_env_stats before, after;
+    struct once once = {0};
+    struct buf key = {0};
+    struct store_value v;
+
+    store_env_stats(f->env, &before);
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        once_place(&once, slot);
+        buf_clear(&key);
+        layout_fence_key_append(&key, 0, once_name(&once));
+        assert_int_equal(
+            store_get(f->store, NULL, buf_slice(&key), STORE_ANY, &v),
+            STATUS_NOT_FOUND);
+    }
+    store_env_stats(f->env, &after);
+    assert_int_equal(after.row_cache_bytes, before.row_cache_bytes);
+    buf_release(&key);
 }
 
 /* A worker's answer comes back when the key has been written meanwhile, and

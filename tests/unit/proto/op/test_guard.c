@@ -74,14 +74,23 @@ TEST(a_claim_needs_no_right_and_names_only_its_record)
 
 TEST(only_the_token_of_a_native_write_works_below_level_11)
 {
+    const struct operation step = guard_step(NULL, 5, 1);
     struct operation set = {.op = OP_SET, .flags = OPERATION_IF_FENCE};
-    struct buf room = {0};
+    struct buf room = {0}, steps = {0}, value = {0};
     struct operation o = typed_call("incr n", &room);
 
     assert_int_equal(operation_level(&set), 0);
     once_attach(&set, &(struct once){0});
     assert_int_equal(operation_level(&set), LEVEL_OF_GUARDS);
+    operation_encode(&step, &steps);
+    operation_encode(&o, &steps);
     o.flags = OPERATION_IF_FENCE;
     assert_int_equal(operation_level(&o), LEVEL_OF_GUARDS);
+    eval_encode_multi(
+        &(struct exec){.n_calls = 2, .calls = buf_slice(&steps)}, &value);
+    o = eval_of_multi(slice_str("n"), buf_slice(&value));
+    assert_int_equal(operation_level(&o), LEVEL_OF_GUARDS);
     buf_release(&room);
+    buf_release(&steps);
+    buf_release(&value);
 }

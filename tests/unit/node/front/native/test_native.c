@@ -8,6 +8,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "proto/op/guard.h"
+
 /* Whatever the test did: the daemon still serves, on this connection too. */
 static int teardown(void **state)
 {
@@ -103,6 +105,22 @@ FIXTURE_TEST(other_kinds_of_frames_are_refused)
     /* a reply's type in a request's frame */
     ask_send(a, FRAME_REQUEST, MESSAGE_WRITE_REPLY, 63, slice_str(""));
     must_be_error(a, 63, STATUS_BAD_MESSAGE, "unknown message type");
+}
+
+/* Would break: a client could name another user's record, and get its reply. */
+FIXTURE_TEST(only_another_frontend_may_send_an_id)
+{
+    struct ask *a = *state;
+    struct operate_request m = {
+        .operation = {.op = OP_DELETE, .key = slice_str("ready")}};
+    struct operate_reply r;
+    struct buf b = {0};
+
+    once_attach(&m.operation, &(struct once){0});
+    operate_request_encode(&m, &b);
+    ask_one(a, MESSAGE_OPERATE, &b, MESSAGE_OPERATE_REPLY);
+    assert_int_equal(operate_reply_decode(a->payload, &r), STATUS_OK);
+    assert_int_equal(r.reply.status, STATUS_INVALID);
 }
 
 /* Would break: keys that no other node, store or client could hold. */
