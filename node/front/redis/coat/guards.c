@@ -157,8 +157,7 @@ void redis_guard_go(struct redis_cmd *cmd, redis_answer *answer)
     write_guard_add(&w, &cmd->client->pass, cmd->guard);
     write_guard_sign(&w, &cmd->op);
     cmd->guard = NULL;
-    /* Its options may have made it a read, as with SORT. */
-    if (cmd->op.op != OP_LOOK &&
+    if (write_guard_covers(&cmd->op) &&
         write_guard_apply(&w, cmd->crosses, &cmd->op, &room))
         answer = answer_step;
     redis_go(cmd, answer);

@@ -84,6 +84,8 @@ void redis_guard_escalate(struct redis_cmd *cmd);
 /* Adds the ID and the token of `g`, as far as it has them. */
 void write_guard_add(struct write_guard *w, const struct login_context *login,
                      const struct redis_guard *g);
+/* Returns false for a command that its options make a read, as with SORT. */
+bool write_guard_covers(const struct operation *o);
 /* Sets the fingerprint: for one operation, or for encoded steps. */
 void write_guard_sign(struct write_guard *w, const struct operation *o);
 void write_guard_sign_steps(struct write_guard *w, struct slice steps);

@@ -15,6 +15,11 @@ void write_guard_add(struct write_guard *w, const struct login_context *login,
     w->token = g->token ? g->token : w->token;
 }
 
+bool write_guard_covers(const struct operation *o)
+{
+    return o->op != OP_LOOK || call_kind_of(o)->number == CALL_MESSAGE;
+}
+
 /* Leaves out what differs between copies of a request: a call's seed, and the
  * node's share of a listing. A script's value has its source, not its SHA. */
 void write_guard_sign(struct write_guard *w, const struct operation *o)
@@ -54,8 +59,7 @@ void write_guard_encode(const struct write_guard *w, uint32_t n,
 bool write_guard_apply(const struct write_guard *w, bool crosses,
                        struct operation *o, struct buf *room)
 {
-    const bool is_call =
-        o->op == OP_CALL && call_kind_of(o)->number != CALL_MESSAGE;
+    const bool is_call = o->op == OP_CALL;
     const bool has_key =
         is_call || (o->op == OP_EVAL && !(o->argument & EVAL_ANYWHERE));
     const struct slice key =

@@ -191,7 +191,7 @@ static void add_step(struct redis_client *c, const struct redis_args *a,
     /* The fingerprint needs the source, and the client will resend with it. */
     if (unknown)
         m->unguardable = eval_no_script;
-    if (a->guard && o->op != OP_LOOK && !unknown) {
+    if (a->guard && write_guard_covers(o) && !unknown) {
         write_guard_add(&w, &c->pass, a->guard);
         write_guard_sign(&w, o);
         redis_spread_add(c, &m->spread, a->guard->id);

@@ -65,7 +65,8 @@ static void count_call(struct redis *d, const struct operation *o,
     struct answer_item x = {0};
     uint64_t keys, found = 0;
 
-    if (!k || answer_read_in_piece(&r, &x) != STATUS_OK)
+    if (!k || k->traits & CALL_INTERNAL ||
+        answer_read_in_piece(&r, &x) != STATUS_OK)
         return;
     if (x.kind == ANSWER_ERROR) {
         if (x.bytes.size >= strlen(wrong_type) &&
