@@ -30,6 +30,7 @@ static const struct {
     const char *rows, *reason;
 } left_out[] = {
     {"^(CALL|LOOK|EXEC|EVAL|AWAIT|LOCK|COMMIT)$", "the commands use them"},
+    {"^coat.(changes|scan)$", "they send WATCH and SCAN"},
     {"^(PART|JOIN|DOWNLOAD)$", "they need values of megabytes"},
     {"^(LEAVE|RESOLVE|NODE_UPDATE)$", "they follow a close, fault or restart"},
     {"^(KEYSPACE|MAP|PLAN|ACCESS|ACCESS_READ|BACKUP|RESTORE|ARCHIVE)$",

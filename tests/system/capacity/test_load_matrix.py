@@ -33,6 +33,8 @@ COMMANDS = {
     "acl|deluser": "ACL DELUSER nobody",
     "client|caching": "CLIENT TRACKING ON OPTIN;CLIENT CACHING YES",
     "client|kill": "CLIENT KILL USER default ID 999999999",
+    "coat.fence": "COAT.FENCE 1 INCR fenced",
+    "coat.lock": "COAT.LOCK lock 100", "coat.once": "COAT.ONCE id INCR once",
     "command|getkeys": "COMMAND GETKEYS GET a",
     "command|getkeysandflags": "COMMAND GETKEYSANDFLAGS GET a",
     "config|set": "CONFIG SET slowlog-max-len 128",
@@ -56,7 +58,8 @@ ROUTES = {
 LEFT_OUT = {
     " GET /v1/watch$": "its response never ends",
     " (PUT|DELETE) /v1/locks/": "a token comes from an earlier response",
-    " DELETE /v1/cursor$": "a cursor comes from an earlier response",
+    " coat.(renew|unlock)$": "a token comes from an earlier reply",
+    " (DELETE /v1/cursor|coat.changes)$": "an earlier reply has its cursor",
     " quit$": "every burst ends with it",
     " (auth|acl.dryrun|acl.setuser)$": "they need a cluster with users",
     " (bgsave|save|move|swapdb)$": "they are always refused",

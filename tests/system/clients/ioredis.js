@@ -82,6 +82,10 @@ async function cluster() {
     r.once('error', fail);
   });
   assert.strictEqual(r.nodes('all').length, 3);
+  for (let i = 0; i < 18; i++) {
+    const key = `once${i % 9}`;
+    assert.strictEqual(await r.call('COAT.ONCE', `io-${key}`, 'INCR', key), 1);
+  }
   await everyday(r);
   await r.flushall();
   await r.quit();

@@ -78,6 +78,14 @@ async function cluster() {
   const r = createCluster({ rootNodes });
   await r.connect();
   assert(r.masters.length > 1);
+  for (let i = 0; i < 18; i++) {
+    const key = `nr:once${i % 9}`;
+    const words = ['COAT.ONCE', key, 'INCR', key];
+    assert.strictEqual(await r.sendCommand(key, false, words), 1);
+    const replies = await r.multi().incr(key)
+      .addCommand(key, false, ['COAT.ONCE', `multi-${key}`]).exec();
+    assert.deepStrictEqual(replies, [2, 'OK']);
+  }
   await everyday(r);
   await r.quit();
 }

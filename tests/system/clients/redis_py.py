@@ -100,6 +100,11 @@ def cluster(port):
     assert r.mset_nonatomic({f"pc{i}": -i for i in range(30)})
     assert r.mget_nonatomic([f"pc{i}" for i in range(30)]) == \
         [str(-i).encode() for i in range(30)]
+    for _ in range(2):
+        for i in range(9):
+            assert r.execute_command("COAT.ONCE", f"py{i}", "COAT.FENCE", 1,
+                                     "INCR", f"once{i}") == 1
+        assert r.execute_command("COAT.ONCE", "py", "PUBLISH", "x", 1) == 0
     assert r.keyslot("foo") == r.cluster_keyslot("foo") == 12182
     with r.pipeline() as p:
         for i in range(100):

@@ -168,7 +168,8 @@ def no_blocking_command_returns_null_without_a_majority():
         node = c.nodes[1]
         r = Resp(node.redis_port)
         expect({row[0].decode() for row in r.ask("COMMAND")
-                if "blocking" in row[2]} == set(BLOCKING), "all are tested")
+                if "blocking" in row[2]} - {"coat.changes", "coat.lock"} ==
+               set(BLOCKING), "all of Redis are tested")
 
         def over_redis(*words):
             return str(Resp(node.redis_port).ask(*words)).startswith("LOADING")

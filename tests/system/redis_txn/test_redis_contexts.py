@@ -19,11 +19,13 @@ return names"""
 
 # Commands refused inside MULTI or scripts, as in Valkey (which refuses MONITOR
 # only at EXEC). Their HELP subcommands are always allowed.
-NOT_IN_MULTI = {"monitor", "multi", "save", "watch"}
+NOT_IN_MULTI = {"monitor", "multi", "save", "watch", "coat.changes",
+                "coat.lock", "coat.renew", "coat.scan", "coat.unlock"}
 NOT_IN_SCRIPTS = set("""acl auth bgsave client config discard eval eval_ro
     evalsha evalsha_ro exec fcall fcall_ro function hello latency module monitor
     multi psubscribe punsubscribe quit reset role save script ssubscribe
-    subscribe sunsubscribe unsubscribe unwatch watch""".split())
+    subscribe sunsubscribe unsubscribe unwatch watch coat.changes coat.fence
+    coat.lock coat.once coat.renew coat.scan coat.unlock""".split())
 ENDS_MULTI = {"discard", "exec", "quit", "reset"}
 
 
@@ -31,7 +33,7 @@ def commands(r):
     """Yields every command and subcommand. Commands get dummy arguments."""
     for name, arity, *_ in r.ask("COMMAND"):
         name = name.decode()
-        yield (name, *["0"] * (abs(arity) - 1))
+        yield (name, *["1" if name == "coat.fence" else "0"] * (abs(arity) - 1))
         if arity == -2 and "subscribe" not in name or name == "command":
             lines = r.ask(name, "HELP")
             if isinstance(lines, list) and "<subcommand>" in str(lines[:1]):
@@ -87,6 +89,8 @@ def valkey_allows_no_more():
     with Cluster(nodes=1, groups=1) as c, RealRedis(VALKEY_9) as server:
         r, valkey = Resp(c.nodes[1].redis_port), Resp(server.port)
         for words in commands(r):
+            if words[0].startswith("coat."):
+                continue
             if words[0] in NOT_IN_SCRIPTS and "HELP" not in words:
                 reply = with_arguments(valkey.ask, ("EVAL", CALL, 0, *words))
                 expect("not allowed" in reply or "unknown subcommand" in reply,

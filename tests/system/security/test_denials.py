@@ -164,7 +164,8 @@ def rules_and_categories_are_those_of_valkey():
         of_redis = set(b"xdelex xackdel delex digest increx".split())
         for name in "json", "bloom":
             of_redis.update(ours.ask("ACL", "CAT", name), [b"json.debug"])
-        our_own = {b"object|seed", b"xgroup|import", b"xinfo|export"}
+        our_own = {b"object|seed", b"xgroup|import", b"xinfo|export",
+                   *(name for name in known if name.startswith(b"coat."))}
         for name in theirs.ask("ACL", "CAT"):
             same(set(ours.ask("ACL", "CAT", name)) - of_redis - our_own,
                  {command for command in theirs.ask("ACL", "CAT", name)

@@ -75,7 +75,7 @@ HARMLESS.update("wait waitaof save bgsave lastsave role".split())
 # Arguments that make these commands name a key. For all other commands, "1"
 # serves as both key and count.
 WORDS = {"object": "encoding k", "memory": "usage k", "xread": "streams k 0",
-         "msetex": "1 k v",
+         "msetex": "1 k v", "coat.once": "id del k", "coat.fence": "1 del k",
          "xreadgroup": "group g c streams k >", "xgroup": "destroy k g",
          "xinfo": "groups k", "json.debug": "memory k",
          "script": "load x", "pubsub": "channels", "function": "list"}

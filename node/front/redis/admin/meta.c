@@ -208,6 +208,7 @@ static void reply_info(struct redis_client *c, const struct redis_command *w,
     const struct command_row *row =
         command_row_find(slice_str(w->name), slice_of("", 0));
     const struct command_row *end = row + 1;
+    struct redis_command shown = *w;
     size_t n = 0;
 
     /* The table is sorted, so the subcommands are among the names that begin
@@ -215,7 +216,10 @@ static void reply_info(struct redis_client *c, const struct redis_command *w,
     for (; end < command_table + command_table_rows &&
            !strncmp(end->name, w->name, strlen(w->name)); end++)
         n += is_sub(end, w);
-    reply_fields(c, w, row->categories, out);
+    /* Some clients refuse a command without a key, so a prefix counts. */
+    if (w->start == redis_changes || w->start == redis_mirror_scan)
+        shown.first = shown.last = shown.step = 1;
+    reply_fields(c, &shown, row->categories, out);
     resp_array(out, n);
     for (; row < end; row++)
         if (is_sub(row, w))
@@ -325,9 +329,18 @@ static void reply_keys(struct redis_client *c, const struct redis_command *w,
     buf_release(&x.keys);
 }
 
+static bool is_no_key(void *arg UNUSED, uint32_t place UNUSED,
+                      unsigned use UNUSED)
+{
+    return false;
+}
+
+/* A wrapped command without keys is routed by its ID. */
 static void command_getkeys(struct redis_client *c, const struct redis_args *a,
                             struct buf *out)
 {
+    static const struct redis_command by_id = {
+        .arity = 2, .flags = REDIS_WRITE, .first = 1, .last = 1, .step = 1};
     struct resp_parser rest = *a->parser;
     struct redis_args asked = {&rest, a->n - 2};
     const struct redis_command *w;
@@ -340,6 +353,12 @@ static void command_getkeys(struct redis_client *c, const struct redis_args *a,
         asked.n -= at;
     }
     w = redis_command_find(redis_arg(&asked, 0));
+    if (w && guard.id.size && redis_arity_fits(w, asked.n) &&
+        redis_each_key(w, &asked, &c->door->words, is_no_key, NULL)) {
+        rest.args = a->parser->args + (redis_arg_is(a, 2, "COAT.ONCE") ? 2 : 4);
+        asked.n = 2;
+        w = &by_id;
+    }
     if (!w || w->flags & REDIS_HIDDEN)
         redis_error(out, "ERR Invalid command specified");
     else if (!w->first && !redis_keys_move(w))
