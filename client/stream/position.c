@@ -22,11 +22,11 @@ static struct cursor_row row_of(const struct scan_position *p)
 /* ---- one key ---- */
 
 enum status position_submit(struct coat_client *c, const char *keyspace,
-                            struct slice key, unsigned timeout,
+                            struct slice key, bool documents, unsigned timeout,
                             coat_on_reply *on_page, void *user, uint64_t *id)
 {
-    struct scan scan = {
-        .flags = SCAN_POSITION, .keys_max = 1, .key = key, .begin = key};
+    struct scan scan = {.flags = SCAN_POSITION, .keys_max = 1, .key = key,
+                        .begin = key, .documents = documents};
     struct stream_request m = {.keyspace = slice_str(keyspace)};
     struct buf end = {0}, body = {0}, payload = {0};
     enum status rv;
@@ -49,7 +49,7 @@ enum status position_submit(struct coat_client *c, const char *keyspace,
 }
 
 struct coat_reply position_decode(const struct coat_reply *page,
-                                  struct cursor_row *row)
+                                  struct cursor_row *row, bool *is_document)
 {
     struct coat_reply r = {.detail = "", .attempts = page->attempts};
     struct scan_record record = {0};
@@ -69,7 +69,8 @@ struct coat_reply position_decode(const struct coat_reply *page,
                : record.type                       ? COAT_WRONG_TYPE
                                                    : COAT_OK;
     r.has_value = !r.status;
-    r.value = COAT_BYTES(record.value.data, record.value.size);
+    *is_document = record.type == LAYOUT_TYPE_JSON;
+    r.value = COAT_BYTES(record.value.data, r.status ? 0 : record.value.size);
     r.version = record.version;
     r.deadline = record.expire_at;
     r.clock = p.clock_ms;
@@ -77,19 +78,49 @@ struct coat_reply position_decode(const struct coat_reply *page,
 }
 
 struct getter {
+    struct coat_client *client;
+    instant deadline;
+    bool documents;
     uint32_t identity;
     coat_on_position *on_position;
     void *user;
+    size_t key_size;
+    uint8_t key[];
 };
 
+static coat_on_reply on_key_page;
+
+static enum status ask_for_key(struct getter *g)
+{
+    struct coat_client *c = g->client;
+    const duration left = instant_since(g->deadline, engine_now(c));
+    uint64_t id;
+
+    return position_submit(c, c->settings.keyspace,
+                           slice_of(g->key, g->key_size), g->documents,
+                           (unsigned)MAX_OF(left.ms, 1u), on_key_page, g, &id);
+}
+
+/* A watch of documents may follow, unless the key has another type. Recording
+ * them slows their writes, so only a second read asks for that. */
 static void on_key_page(const struct coat_reply *page, void *user)
 {
     struct getter *g = user;
     struct cursor_row row;
-    const struct coat_reply reply = position_decode(page, &row);
+    bool is_document = false;
+    struct coat_reply reply = position_decode(page, &row, &is_document);
     const struct buf rows = {(uint8_t *)&row, sizeof row, sizeof row};
-    char *position = row.group ? cursor_write(g->identity, &rows, false) : NULL;
+    char *position = NULL;
 
+    if (!g->documents && (is_document || reply.status == COAT_NOT_FOUND)) {
+        g->documents = true;
+        reply = (struct coat_reply){.status = (enum coat_status)ask_for_key(g),
+                                    .detail = ""};
+        if (!reply.status)
+            return;
+    } else if (row.group) {
+        position = cursor_write(g->identity, &rows, false);
+    }
     if (g->on_position)
         g->on_position(&reply, position, g->user);
     free(position);
@@ -108,7 +139,6 @@ enum coat_status coat_get_with_position(struct coat_client *c,
     const struct slice none = slice_str("");
     enum status rv = operate_admit(c, operation_bytes(&o), &call);
     struct getter *g;
-    uint64_t id;
 
     if (rv || (rv = operation_check(&o, &c->why)))
         return (enum coat_status)rv;
@@ -116,12 +146,16 @@ enum coat_status coat_get_with_position(struct coat_client *c,
         c->why = POSITION_NOT_STALE;
         return COAT_INVALID;
     }
-    g = xmalloc(sizeof *g);
-    *g = (struct getter){.on_position = on_position, .user = user};
+    g = xmalloc(sizeof *g + key.size);
+    *g = (struct getter){c, .on_position = on_position, .user = user,
+                         .key_size = key.size};
+    memcpy(g->key, key.data, key.size);
+    engine_read_clock(c);
+    g->deadline = instant_add(
+        engine_now(c), call.timeout ? MS(call.timeout) : c->settings.timeout);
     g->identity = cursor_watch_identity(c->settings.keyspace, WATCH_KEY, o.key,
                                         none, none);
-    rv = position_submit(c, c->settings.keyspace, o.key, call.timeout,
-                         on_key_page, g, &id);
+    rv = ask_for_key(g);
     if (rv)
         free(g);
     return (enum coat_status)rv;

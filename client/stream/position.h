@@ -14,14 +14,15 @@
 
 /* ---- one key ---- */
 
-/* Requests the page of a valid key, as flow_submit() does. */
+/* Requests the page of a valid key, as flow_submit() does. With `documents`,
+ * its group first begins to record them. */
 enum status position_submit(struct coat_client *c, const char *keyspace,
-                            struct slice key, unsigned timeout,
+                            struct slice key, bool documents, unsigned timeout,
                             coat_on_reply *on_page, void *user, uint64_t *id);
 /* Converts that page to the reply of a get, which borrows from it. The group of
  * `*row` is 0 if there is no position. */
 struct coat_reply position_decode(const struct coat_reply *page,
-                                  struct cursor_row *row);
+                                  struct cursor_row *row, bool *is_document);
 
 /* The `user` of position_keep(), which ends a coat_session_wait(). */
 struct position_waiter {

@@ -276,7 +276,7 @@ static void on_key_checked(const struct coat_reply *page, void *strand)
     struct strand *x = strand;
     struct coat_watch *w = x->watch;
     struct cursor_row row;
-    const struct coat_reply key = position_decode(page, &row);
+    const struct coat_reply key = position_decode(page, &row, &(bool){0});
 
     x->asked = 0;
     if (row.group && key.version == w->after) {
@@ -303,8 +303,8 @@ bool strand_checks_key(struct strand *x, const char *detail)
         !strcmp(detail, WATCH_FORKED_TEXT))
         return false;
     snprintf(w->detail, sizeof w->detail, "%s", detail);
-    rv = position_submit(w->flow.client, w->keyspace, buf_slice(&w->begin), 0,
-                         on_key_checked, x, &x->asked);
+    rv = position_submit(w->flow.client, w->keyspace, buf_slice(&w->begin),
+                         false, 0, on_key_checked, x, &x->asked);
     if (rv == STATUS_BUSY)
         strand_later(x);
     return rv != STATUS_CLOSED;
