@@ -141,6 +141,22 @@ bool embedded_watch_is_in_doubt(const struct coat_watch *watch)
     return watch_is_in_doubt(watch);
 }
 
+void embedded_watch_seek_heads(struct coat_watch *watch)
+{
+    watch->seeks_heads = true;
+    for (unsigned i = 0; i < watch->n_strands; i++)
+        strand_seek_head(watch->strands[i]);
+    flow_resume(&watch->flow);
+}
+
+bool embedded_watch_is_at_heads(const struct coat_watch *watch)
+{
+    for (unsigned i = 0; i < watch->n_strands; i++)
+        if (!watch->places[i]->over && !place_is_at_head(watch->places[i]))
+            return false;
+    return watch->told_ready && !watch->held.event.size;
+}
+
 bool embedded_watch_advances(const struct coat_watch *watch,
                              embedded_advances *advances)
 {

@@ -1,4 +1,4 @@
-/* embedded.h - the library inside the daemon, for its HTTP frontend. None of
+/* embedded.h - the library inside the daemon, for its frontends. None of
  * this is exported from libcoatcheck. */
 #ifndef CLIENT_EMBEDDED_H
 #define CLIENT_EMBEDDED_H
@@ -66,6 +66,11 @@ void embedded_scan_resume(struct coat_scan *scan);
 
 /* Returns true while the watch may be missing changes of some group. */
 bool embedded_watch_is_in_doubt(const struct coat_watch *watch);
+/* Asks each group for its head: the end of all that was decided before now. The
+ * watch must not be one from the oldest change that has yet to get ready. */
+void embedded_watch_seek_heads(struct coat_watch *watch);
+/* Returns true once it has delivered all changes up to these heads. */
+bool embedded_watch_is_at_heads(const struct coat_watch *watch);
 /* Returns true if all groups advance that the watch has yet to hear from. */
 bool embedded_watch_advances(const struct coat_watch *watch,
                              embedded_advances *advances);

@@ -86,6 +86,7 @@ add_library(coat_front STATIC
   front/native/status.c front/native/traffic.c front/native/resends.c
   front/native/translate.c front/native/watch.c
   front/redis/coat/changes.c front/redis/coat/library.c front/pool.c
+  front/redis/coat/changes_query.c front/redis/coat/mirror_scan.c
   front/redis/commands/abandoned.c
   front/redis/across.c front/redis/commands/admission.c
   front/redis/reply/answer.c front/redis/reply/outage.c

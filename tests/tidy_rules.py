@@ -269,7 +269,9 @@ UNTESTED |= {name: "see tests/sim/library/workloads/positions.c"
                           "node/core/request/read/page_position.c")}
 UNTESTED |= {name: "see tests/system/redis_api/test_redis_changes.py"
              for name in ("node/front/pool.c",
-                          "node/front/redis/coat/library.c")}
+                          *(f"node/front/redis/coat/{name}.c" for name in (
+                              "changes", "changes_query", "library",
+                              "mirror_scan")))}
 UNTESTED["proto/base/headroom.c"] = \
     "see tests/system/native_api/test_library.py"
 UNTESTED["rpc/net/descriptors.c"] = \

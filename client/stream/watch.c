@@ -300,6 +300,10 @@ static void ask(struct strand *x)
         m.flags |= x->placed ? 0 : WATCH_OWNER;
         m.slot = x->slot;
     }
+    if (w->seeks_heads && !x->place.has_head) {
+        m.flags |= x->place.known ? WATCH_SETTLED : 0;
+        x->hurries = true;
+    }
     x->beats = wants_heartbeats(w) ? BEATS : 1;
     x->beats_left = 0;
     m.progress_ms = x->hurries ? WATCH_PROGRESS_MIN_MS : w->progress / x->beats;

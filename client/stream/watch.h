@@ -110,6 +110,7 @@ struct coat_watch {
     uint64_t last_chance;   /* the client's last failure when that had lasted
                                too long; 0: it has not */
     bool told_ready;
+    bool seeks_heads;       /* each new head is SETTLED, and is hurried to */
     TAILQ_HEAD(, queued) queue;
     size_t queued_bytes;
     uint64_t serial;        /* of the newest part */

@@ -46,6 +46,7 @@ add_library(coat_sim_redis OBJECT
   redis/host_sockets.c
   redis/host_uv.c redis/nodes.c redis/reply.c redis/scenario.c
   redis/apps/caches.c redis/apps/conflicts.c redis/apps/generated.c
+  redis/apps/mirrors.c
   redis/apps/flushes.c redis/apps/renames.c redis/apps/triples.c
   redis/apps/listings.c redis/apps/moments.c redis/apps/readers.c
   redis/apps/locks.c
@@ -232,6 +233,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(redis_more --seed 820 --redis --seeds 150 --paths)
   sim_sample(across_paths --seed 34 --across --seeds 21 --rounds 1 --paths)
   sim_sample(redis_flushes --seed 972 --redis --seeds 7)
+  sim_sample(redis_mirrors --seed 780 --redis --seeds 3)
   sim_sample(redis_listings --seed 900 --redis --seeds 3)
   sim_sample(redis_locks --seed 803 --redis --seeds 9)
   sim_sample(redis_moments --seed 883 --redis --seeds 3)

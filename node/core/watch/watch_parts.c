@@ -234,6 +234,9 @@ static void look_at(struct shard *s, struct watch *w, size_t *left,
                     struct effects *fx)
 {
     const size_t live = w->ticket.rank == RANK_FEW ? 0 : w->out.size;
+    /* The client of such a watch waits to hear that it has caught up. */
+    const bool hurries =
+        w->state != WATCH_LIVE && w->progress_ms == WATCH_PROGRESS_MIN_MS;
 
     if (w->state == WATCH_ENDED) {
         assert(!w->replica);
@@ -256,7 +259,8 @@ static void look_at(struct shard *s, struct watch *w, size_t *left,
     }
     if (w->state == WATCH_STORED && !w->out_events)
         stream_reads_request(&s->watches->reads, w);
-    if (w->out_events || progress_due(s, w)) {
+    if (w->out_events || progress_due(s, w) ||
+        (hurries && w->state == WATCH_LIVE && through_of(w) > w->sent)) {
         *left -= MIN_OF(*left, live);
         tell(s, w, fx);
     } else if (w->state == WATCH_BEHIND && !w->lacks_room) {

@@ -128,6 +128,8 @@ static bool is_allowed(const struct app *a, const struct resp *error)
         return a->may_end;
     if (reply_starts(error, "CLUSTERDOWN not executed") && a->may_end)
         return true;
+    if (reply_starts(error, "COMPACTED")) /* a new replica has no history */
+        return !apps.stable;
     if (reply_is_outage(error) || reply_starts(error, "OOM") ||
         reply_starts(error, "ERR not executed: a later command"))
         return expects_faults(a);

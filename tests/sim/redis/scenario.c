@@ -60,10 +60,13 @@ static const struct rare_trial {
 static const struct rare_trial *rare_trial_of(uint64_t seed)
 {
     static const struct rare_trial listings = {APP_listings, FEATURE_LEVEL};
+    static const struct rare_trial mirrors = {APP_mirrors, FEATURE_LEVEL};
     static const struct rare_trial readers = {APP_readers, FEATURE_LEVEL};
     static const struct rare_trial moments = {APP_moments, FEATURE_LEVEL};
     static const struct rare_trial locks = {APP_locks, FEATURE_LEVEL};
 
+    if (seed % 1000 / 20 == 39)
+        return &mirrors;
     if (seed % 1000 < 900 && seed % 10 == 2)
         return &readers;
     if (seed % 1000 / 20 == 40)
@@ -143,7 +146,8 @@ struct course redis_course(uint64_t seed)
     x.storm_ms = (has_faults(seed) ? 4000 : 2000) + below(&rng, 2000);
     if (rare_trial_of(seed)) {
         make_rare(o);
-        if (rare_trial_of(seed)->workload == APP_moments)
+        if (rare_trial_of(seed)->workload == APP_moments ||
+            rare_trial_of(seed)->workload == APP_mirrors)
             front_course_moments(&x, seed % 4);
     } else if (has_flushes(seed) && seed % 4 != 1) {
         o->moves = o->slots = o->regroups = false;

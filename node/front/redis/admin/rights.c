@@ -323,7 +323,11 @@ enum lack redis_lack(const struct holder *h, uint64_t keyspace,
     case NEED_KEYS:
         return for_keys(h, keyspace, what, a, key);
     case NEED_LOGIN:
-        return LACK_NOTHING;
+        if (what->start != redis_changes && what->start != redis_mirror_scan)
+            return LACK_NOTHING;
+        return rights_cover(h, RIGHT_READ, keyspace, redis_arg(a, 1))
+                   ? LACK_NOTHING
+                   : LACK_RANGE;
     case NEED_OPERATE:
         return is_granted(h, a) ? LACK_NOTHING : rights_lack(h, RIGHT_OPERATE);
     case NEED_MATCHES:
