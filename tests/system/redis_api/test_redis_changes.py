@@ -65,6 +65,9 @@ def changes_have_their_values_and_options():
             {"event": b"delete", "key": b"kd", "previous": b"[1]",
              "previous_type": b"ReJSON-RL"}], found)
         expect(not changes(w, "k", cursor, *options)[1], "nothing more")
+        said = ask(c, "watch", "--prefix", "k", "--cursor", start.decode(),
+                   "--count", "4")
+        expect("kh" in said, f"the library takes the cursor: {said}")
         found = changes(w, "", 0, "COUNT", 2, "KEYSONLY")[1]
         expect(brief(found) == [(b"put", b"k", None), (b"put", b"other", None)],
                found)
