@@ -4,9 +4,11 @@
 #include "proto/auth/denials.h"
 #include "proto/call/eval.h"
 #include "proto/given_up.h"
+#include "proto/op/guard.h"
 #include "proto/op/scan.h"
 #include "proto/op/watch.h"
 #include "tests/unit/proto/access_sample.h"
+#include "tests/unit/proto/typed_call.h"
 
 /* Returns a table in which the user "u" and its role have these rules. */
 static struct rights *table_of(const char *own, const char *of_role)
@@ -118,6 +120,30 @@ TEST(transactions_are_checked_but_voids_pass)
     assert_string_equal(denials_operation(h, &o), "rpush");
     set.flags = OPERATION_PREVIOUS;
     assert_string_equal(denials_operation(h, &set), "get");
+    buf_release(&room);
+    rights_free(t);
+}
+
+/* Breaks if a guard step counts as a command, or its MULTI as a script. */
+TEST(a_guard_step_needs_no_command)
+{
+    struct rights *t = table_of("", "-@all +set");
+    const struct holder *h = rights_holder(t, slice_str("u"));
+    struct buf steps = {0}, room = {0};
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct operation o = guard_step(NULL, 5, 1);
+        buf_clear(&steps);
+        operation_encode(&o, &steps);
+        o = typed_call(i ? "incr k" : "set k v", &room);
+        operation_encode(&o, &steps);
+        buf_clear(&room);
+        eval_encode_multi(
+            &(struct exec){.n_calls = 2, .calls = buf_slice(&steps)}, &room);
+        o = eval_of_multi(slice_str("k"), buf_slice(&room));
+        assert_int_equal(denials_operation(h, &o) != NULL, i);
+    }
+    buf_release(&steps);
     buf_release(&room);
     rights_free(t);
 }

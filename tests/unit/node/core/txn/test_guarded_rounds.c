@@ -74,3 +74,30 @@ CROSSING_TEST(all_paths_share_a_keys_token)
     assert_string_equal(done(Y, incr(4, Y, 7))->text, "[0 3]");
     assert_string_equal(done(Y, native)->text, "!FENCED");
 }
+
+/* Would break: an empty pop is answered from a stale peek at its record,
+ * although another copy of it has taken an element. */
+CROSSING_TEST(a_poll_with_an_id_always_takes_locks)
+{
+    const struct once once = {.flags = ONCE_IF_CHANGED};
+    struct sim_node *n = leader_of(X);
+    char line[32];
+
+    snprintf(line, sizeof line, "lmove %s %s left left", Y, Z);
+    for (uint64_t sequence = 1; sequence <= 6; sequence++) {
+        const uint64_t before = replica_of(Y)->applied;
+        struct request q = {
+            .from = {.conn = UINT64_C(1) << 32 | FIRST_PLACE, .id = n_asked},
+            .operation = typed_call(line, &room),
+            .session = {.client = {1}, .sequence = sequence,
+                        .not_after = shard_clock(n->loops[0].shard) + 60000,
+                        .chained = true, .only_attempt = true},
+            .deadline = instant_add(cluster_clock(&sim.c, n), MS(5000))};
+        q.operation.flags = OPERATION_ANY_GROUP;
+        once_attach(&q.operation, &once);
+        loop_request(&sim.c, &n->loops[0], &q);
+        assert_string_equal(text_of(&told[n_asked++]), "null");
+        trial_run(&sim, 50);
+        assert_true(replica_of(Y)->applied > before);
+    }
+}

@@ -312,9 +312,9 @@ TEST_WITH(a_silent_participant_leaves_the_outcome_unknown, start_without_copies,
     assert_same(insist(on_all(OP_SET, 1), 1), first);
 }
 
-RECEIPTS_TEST(a_repetition_with_an_id_reports_the_first_versions)
+static void repeat_with_an_id(size_t size)
 {
-    struct operation o = on_all(OP_SET, 1);
+    struct operation o = on_all(OP_SET, size);
     struct once once = {0};
     struct told *first, *again;
 
@@ -327,4 +327,14 @@ RECEIPTS_TEST(a_repetition_with_an_id_reports_the_first_versions)
     assert_stored(again);
     once.fingerprint[0]++;
     assert_int_equal(insist(o, 3)->r.status, STATUS_REUSED);
+}
+
+RECEIPTS_TEST(a_repetition_with_an_id_reports_the_first_versions)
+{
+    repeat_with_an_id(1);
+}
+
+RECEIPTS_TEST(so_does_that_of_a_transaction_in_chunks)
+{
+    repeat_with_an_id(LARGE);
 }

@@ -240,6 +240,17 @@ BOTH_TEST(an_id_needs_no_right_and_a_denial_is_not_kept)
     buf_release(&grants);
 }
 
+/* Would break: a client caches a kept answer, and never hears of a change. */
+BOTH_TEST(a_repetition_reports_its_reads_as_unknown)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        struct operation o = multi_of("@x1 0 1; lua incr a");
+        o.argument |= EVAL_TRACKED;
+        add(o);
+        assert_string_equal(run(), i ? "[[1 1] null]" : "[[0 1] '']");
+    }
+}
+
 static void watch_absent(const char *key)
 {
     exec_check_encode(&(struct exec_check){slice_str(key)}, &checks);
