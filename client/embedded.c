@@ -40,11 +40,6 @@ enum coat_status embedded_submit(struct coat_client *c,
     return operate_submit(c, o, how, on_reply, user);
 }
 
-void embedded_client_once(struct coat_client *c, const struct once *once)
-{
-    c->once = once ? *once : (struct once){0};
-}
-
 enum coat_status embedded_claim(struct coat_client *c, const struct once *once,
                                 uint8_t flags, uint64_t version,
                                 unsigned timeout, coat_on_reply *on_reply,
@@ -58,11 +53,6 @@ enum coat_status embedded_claim(struct coat_client *c, const struct once *once,
     c->once.flags = ONCE_CLAIM | flags;
     return operate_submit(c, &o, &(struct coat_call){.timeout = timeout},
                           on_reply, user);
-}
-
-bool embedded_reply_is_repeated(const struct coat_client *c)
-{
-    return c->is_repeated;
 }
 
 /* A node refuses at once for a group without a leader. */

@@ -472,7 +472,9 @@ void engine_finish(struct coat_client *c, struct request *r,
         c->outstanding--;
         c->bytes -= r->payload.size;
     }
-    if (r->once == ONCE_STAGE_CLAIM && status == STATUS_UNKNOWN) {
+    if (r->once && status == STATUS_EXPIRED)
+        reply.status = r->order.doubtful ? COAT_UNKNOWN : COAT_TIMEOUT;
+    if (r->once == ONCE_STAGE_CLAIM && reply.status == COAT_UNKNOWN) {
         reply.status = COAT_UNAVAILABLE;
         reply.detail = "not executed: the write's ID could not be recorded";
     }

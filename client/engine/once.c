@@ -1,7 +1,19 @@
 /* once.c - see once.h. */
 #include "client/engine/once.h"
 
+#include "client/embedded.h"
 #include "proto/slot.h"
+
+/* These two are here, because the public library's locks refer to them. */
+void embedded_client_once(struct coat_client *c, const struct once *once)
+{
+    c->once = once ? *once : (struct once){0};
+}
+
+bool embedded_reply_is_repeated(const struct coat_client *c)
+{
+    return c->is_repeated;
+}
 
 void once_begin(struct operation *o, struct once *once)
 {
