@@ -61,7 +61,7 @@ target_sources(coat_sim_redis PRIVATE
   library/workloads/scans.c library/workloads/snapshots.c
   library/workloads/renewals.c library/workloads/streams.c
   library/workloads/batches.c library/workloads/transactions.c
-  library/workloads/moments.c library/backlog.c
+  library/workloads/moments.c library/backlog.c library/workloads/repeats.c
   library/workloads/timeouts.c library/workloads/watches.c)
 target_link_libraries(coat_sim_redis PUBLIC coat_front coat_client)
 target_link_options(coat_sim_redis PUBLIC

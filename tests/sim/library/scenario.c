@@ -118,6 +118,8 @@ static unsigned draw_workloads(struct rng *rng, const struct course *x)
     /* It is not drawn, because its pauses would slow down most trials. */
     if (x->o.seed % 8 == 2)
         chosen |= 1u << WORKLOAD_snapshots | 1u << WORKLOAD_renewals;
+    if (x->o.seed % 4 == 0 && x->o.level == FEATURE_LEVEL)
+        chosen |= 1u << WORKLOAD_repeats;
     if (x->o.seed % 4 == 1)
         chosen |= 1u << WORKLOAD_batches;
     if (scene)

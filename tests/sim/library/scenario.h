@@ -10,7 +10,7 @@
 #define WORKLOAD_LIST(X)                                                       \
     X(timeouts) X(registers) X(counters) X(watches) X(scans) X(locks)          \
     X(queues) X(streams) X(positions) X(documents) X(waiters) X(snapshots)    \
-    X(renewals) X(batches) X(transactions) X(moments)
+    X(renewals) X(batches) X(transactions) X(moments) X(repeats)
 
 enum {
 #define X(name) WORKLOAD_##name,
