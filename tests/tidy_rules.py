@@ -67,7 +67,7 @@ _FOR_FRONTENDS = [
     "node/front/authorize.h", "node/front/backpressure.h", "node/front/doors.h",
     "node/front/health.h", "node/front/logins.h", "node/front/throttle.h",
     "node/front/limits/", "node/front/traffic.h", "node/front/block_args.h",
-    "node/front/pool.h",
+    "node/front/once_id.h", "node/front/pool.h",
 ]
 
 # Which of our headers a folder may include: longest matching key wins.

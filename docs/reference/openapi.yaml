@@ -154,6 +154,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/ttl_ms"
         - $ref: "#/components/parameters/keep_ttl"
+        - $ref: "#/components/parameters/fence"
         - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         required: true
@@ -168,6 +169,7 @@ paths:
       summary: Apply a merge patch (RFC 7396)
       parameters:
         - $ref: "#/components/parameters/ttl_ms"
+        - $ref: "#/components/parameters/fence"
         - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         required: true
@@ -181,6 +183,7 @@ paths:
       operationId: deleteDocument
       summary: Delete a document, or the values at a path
       parameters:
+        - $ref: "#/components/parameters/fence"
         - $ref: "#/components/parameters/idempotency_key"
       responses:
         "204": {$ref: "#/components/responses/Edited"}
@@ -256,6 +259,8 @@ paths:
           description: Selects all keys, instead of the parameters above.
           schema: {type: boolean}
         - {name: dry_run, in: query, schema: {type: boolean}}
+        - $ref: "#/components/parameters/fence"
+        - $ref: "#/components/parameters/idempotency_key"
       responses:
         "200":
           description: The number of keys.
@@ -404,6 +409,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/keyspace"
         - $ref: "#/components/parameters/timeout_ms"
+        - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         required: true
         content:
@@ -518,6 +524,7 @@ paths:
         - $ref: "#/components/parameters/keyspace"
         - $ref: "#/components/parameters/db"
         - $ref: "#/components/parameters/encoding"
+        - $ref: "#/components/parameters/fence"
         - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         required: true
@@ -536,6 +543,7 @@ paths:
         - $ref: "#/components/parameters/keyspace"
         - $ref: "#/components/parameters/db"
         - $ref: "#/components/parameters/encoding"
+        - $ref: "#/components/parameters/fence"
         - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         required: true
@@ -554,6 +562,7 @@ paths:
         - $ref: "#/components/parameters/keyspace"
         - $ref: "#/components/parameters/db"
         - $ref: "#/components/parameters/encoding"
+        - $ref: "#/components/parameters/fence"
         - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         required: true
@@ -586,6 +595,7 @@ paths:
       summary: Run a Redis command; a body is one more argument
       description: SUBSCRIBE, PSUBSCRIBE and MONITOR return server-sent events.
       parameters:
+        - $ref: "#/components/parameters/fence"
         - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         content: {application/octet-stream: {}}

@@ -26,6 +26,8 @@ static const struct {
      "allow-anonymous`"},
     {LEVEL_OF_COMMIT_VERSIONS, NULL, "versions",
      "native transactions across groups report them, after one more commit"},
+    {LEVEL_OF_GUARDS, NULL, "HTTP",
+     "idempotency keys belong to a keyspace, and are stored on disk"},
     {LEVEL_OF_LISTING_STEPS, NULL, "listings",
      "KEYS and DBSIZE show one moment, and run in their place in a MULTI"},
     {LEVEL_OF_WHOLE_TRANSACTIONS, NULL, "watches",

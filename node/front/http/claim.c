@@ -147,6 +147,8 @@ void claim_start(struct claim *c, struct exchange *x, struct slice key,
         refuse(c, STATUS_NOT_INITIALISED, status_text(STATUS_NOT_INITIALISED));
     } else {
         secret_random(c->session.client + KEYED_NAME_AT, KEYED_NAME_BYTES);
+        if (has_guards(shard))
+            memcpy(c->session.client + KEYED_NAME_AT, mark, sizeof mark);
         c->clock_offset = shard_clock(shard) - node_now().ms;
         submit(c);
     }

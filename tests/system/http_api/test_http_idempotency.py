@@ -2,6 +2,8 @@
 import hashlib
 import http.client
 import itertools
+import os
+import re
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -10,8 +12,9 @@ from contextlib import closing
 from cluster import Cluster, expect, wait_until
 from harness import test
 from http_client import API, Http, basic
+from paths import ROOT
 from resp import Resp
-from security.test_users import add, log_in, redis_as
+from security.test_users import add, log_in
 
 SCRIPT = "return redis.call('INCR', 'script')"
 # Each request increments the key that it is named after.
@@ -23,7 +26,27 @@ INCREMENTS = {
     "pipeline": ("POST", "/redis/pipeline",
                  [["GET", "pipeline"], ["INCR", "pipeline"], ["INCR", "a"]]),
     "multi": ("POST", "/redis/multi-exec", [["INCR", "multi"], ["INCR", "b"]]),
+    "txn": ("POST", "/v1/txn", {"then": [{"op": "incr", "key": key}
+                                         for key in ("txn", "c", "d", "e")]}),
 }
+# For each route, requests that would change more if they ran again.
+WRITES = {
+    "/v1/kv/*": [("PUT", "/v1/kv/s", b"1"), INCREMENTS["kv"],
+                 ("DELETE", "/v1/kv/s")],
+    "/v1/json/*": [("PUT", "/v1/json/j", b"{}"),
+                   ("PATCH", "/v1/json/j", b'{"a":1}'),
+                   ("DELETE", "/v1/json/j")],
+    "/v1/kv": [("DELETE", "/v1/kv?prefix=r")],
+    "/v1/txn": [INCREMENTS["txn"],
+                ("POST", "/v1/txn", {"then": [{"op": "incr", "key": "t"}]})],
+    "/redis": [INCREMENTS["command"], INCREMENTS["script"]],
+    "/redis/": [("POST", "/redis/", ["DEL", "s", "j", "r1"])],
+    "/redis/pipeline": [INCREMENTS["pipeline"]],
+    "/redis/multi-exec": [INCREMENTS["multi"]],
+    "/redis/*": [INCREMENTS["path"]],
+}
+# test_http_locks.py has the locks. A cursor is not data.
+OTHER_ROUTES = {"/v1/locks/*", "/v1/cursor"}
 
 
 def send(node, key, method, path, body=None, headers=None, **how):
@@ -49,6 +72,104 @@ def insist(nodes, *request):
 def run(c, *arguments, **how):
     done = c.cli(*arguments, **how)
     expect(done.code == 0, f"{arguments}: {done.err}")
+
+
+def every_write():
+    """Yields the requests of WRITES, which must cover the table of routes."""
+    with open(os.path.join(ROOT, "node/front/http/routes.c")) as f:
+        rows = re.findall(r'{"(/(?:v1|redis)[^"]*)", ([A-Z| ]+),', f.read())
+    routes = {path for path, methods in rows
+              if re.search("POST|PUT|DELETE|PATCH", methods)}
+    expect(routes == {*WRITES, *OTHER_ROUTES}, routes)
+    for requests in WRITES.values():
+        yield from requests
+
+
+def fill(h, query=""):
+    for method, path, body in (("PUT", "/v1/kv/s", b"0"),
+                               ("PUT", "/v1/json/j", b"{}"),
+                               ("PUT", "/v1/kv/r1", b"0"),
+                               ("PUT", "/v1/kv/r2", b"0")):
+        expect(h.request(method, path + query, body).status == 204, path)
+
+
+def data(h):
+    return h.request("GET", "/v1/kv").body
+
+
+@test(ci=True)
+def every_write_can_be_repeated():
+    """Breaks if a route ignores the header, with the key's record in the
+    write's group or in another."""
+    for groups in 1, 4:
+        with Cluster(nodes=1, groups=groups, options=API) as c, \
+                Http(c.nodes[1]) as h:
+            for i, request in enumerate(list(every_write()) * 3):
+                fill(h)
+                first = send(c.nodes[1], f"k{i}", *request)
+                fill(h)
+                before = data(h)
+                again = send(c.nodes[1], f"k{i}", *request)
+                expect(first[0] < 300 and again == first and data(h) == before,
+                       (request, first, again))
+                for other in ("PUT", "/v1/kv/other", b"1"), \
+                        ("DELETE", "/v1/kv?prefix=s"):
+                    got = send(c.nodes[1], f"k{i}", *other)
+                    expect(got[0] == 422 and b"KEY_REUSED" in got[1], got)
+                expect(data(h) == before, request)
+
+
+@test(ci=True)
+def every_write_can_be_fenced():
+    """Breaks if a route ignores the token, with or without a key."""
+    def fenced(token, method, path, body=None, headers=None):
+        path += ("&" if "?" in path else "?") + f"fence={token}"
+        return h.request(method, path, body, headers)
+
+    with Cluster(nodes=1, groups=3, options=API) as c, Http(c.nodes[1]) as h:
+        token = 0
+        for request in every_write():
+            if request[1] == "/v1/txn":  # its token is in the body
+                continue
+            for keyed in False, True:
+                token += 2
+                fill(h)
+                got = fenced(token, *request, headers=keyed and
+                             {"Idempotency-Key": f"a{token}"} or None)
+                expect(got.status < 300, (request, got))
+                fill(h)
+                before = data(h)
+                got = fenced(token - 1, *request, headers=keyed and
+                             {"Idempotency-Key": f"b{token}"} or None)
+                expect(got.status == 409 and b"FENCED" in got.body and
+                       data(h) == before, (request, got))
+        for token, command in (0, ["INCR", "a"]), (1, ["FLUSHALL"]):
+            expect(fenced(token, "POST", "/redis", command).status == 400,
+                   command)
+        expect(data(h) == before, "a refused request has written")
+
+
+@test(plain="it makes its own users")
+def an_interrupted_range_delete_continues():
+    """Breaks if a range delete that failed counts as finished, or if a key
+    needs rights beyond those of its write."""
+    with Cluster(nodes=1, groups=3, options=API) as c:
+        node, ann = c.nodes[1], basic("ann", "sesame")
+        add(c, "root", "admin")
+        log_in(c, "root")
+        run(c, "role", "add", "some", "--read", "default/r")
+        add(c, "ann", "some")
+        c.set("r1", b"0")
+        request = ("k", "DELETE", "/v1/kv?prefix=r")
+        expect(send(node, *request, auth=ann)[0] == 403, "a reader deletes")
+        run(c, "role", "add", "more", "--write", "default/r")
+        run(c, "user", "grant", "ann", "more")
+        for _ in range(2):
+            got = send(node, *request, auth=ann)
+            expect(got[:2] == (200, b'{"deleted":1}\n'), got)
+        for i, key in enumerate("abcabc"):
+            got = send(node, key, "POST", "/v1/kv/r?incr=1", auth=ann)
+            expect(got[1] == b"%d" % (i % 3 + 1), got)
 
 
 @test
@@ -94,9 +215,10 @@ def a_key_is_never_ignored_or_shared():
         answers(200, b"1", "k" * 255, *kv)
         for request in (*others, ("POST", "/v1/kv/kv?incr=2"),
                         ("POST", "/v1/kv/other?incr=1"),
-                        ("POST", "/v1/kv/kv?incr=1&keyspace=db1"),
                         (*kv, {"If-Match": "*"})):
             answers(422, b"different request", "k" * 255, *request)
+        for path in "/redis/db/1/incr/a", "/redis/db/2/incr/a":
+            answers(200, b"1", "k" * 255, "POST", path)
         # Reuse an idempotency key to see which commands record it: those get
         # 422. The others must not record it, because that would need a quorum.
         for status, commands in {
@@ -119,13 +241,22 @@ def a_key_is_never_ignored_or_shared():
             for change in (("LOAD", SCRIPT), ("FLUSH",)):
                 r.ask("SCRIPT", *change)
                 answers(200, b'{"result":1}', "sha", "POST", "/redis", by_sha)
-            for command in (["FLUSHDB"], ["BLPOP", "l", 1],
-                            ["PUBLISH", "c", 1]):
+            for command, status, text in (
+                    (["FLUSHDB"], 200, b"OK"), (["BLPOP", "l", 1], 200, b'"l"'),
+                    (["PUBLISH", "c", 1], 200, b"0"),
+                    (["FLUSHALL"], 504, b"not repeated")):
                 request = (command[0], "POST", "/redis", command)
                 answers(200, b"result", *request)
                 length = r.ask("RPUSH", "l", 1)
-                answers(504, b"not repeated", *request)
+                answers(status, text, *request)
                 expect(r.ask("LLEN", "l") == length, command)
+            for other, first, again in (
+                    (["CONFIG", "GET", "save"], b"save", b"save"),
+                    (["SCRIPT", "FLUSH"], b"OK", b"not repeated")):
+                for text in first, again:
+                    answers(200, text, other[0], "POST", "/redis/pipeline",
+                            [other, ["INCR", other[0]]])
+                expect(r.ask("GET", other[0]) == b"1", other)
             r.ask("SUBSCRIBE", "c")
             for text in ("one", "one", "two"):
                 answers(200, b'{"result":1}]', text, "POST", "/redis/pipeline",
@@ -150,7 +281,7 @@ def a_key_is_never_ignored_or_shared():
 def keys_hold_while_nodes_fail_and_slots_move():
     """Breaks if a repetition runs twice, or cannot finish what a dead node
     began."""
-    with Cluster(groups=2, options=API) as c, ThreadPoolExecutor(12) as pool:
+    with Cluster(groups=2, options=API) as c, ThreadPoolExecutor(14) as pool:
         nodes, stop = list(c.nodes.values()), threading.Event()
 
         def client(name, first):
@@ -184,45 +315,22 @@ def keys_hold_while_nodes_fail_and_slots_move():
 
 
 @test(full=True)
-def a_full_share_refuses_only_new_keys():
-    """Breaks if idempotency keys are evicted, or requests without one are
-    refused."""
-    with Cluster(nodes=1, groups=1, options=API) as c, Http(c.nodes[1]) as h:
-        first = send(c.nodes[1], "first", *INCREMENTS["kv"])
-        c.set("big", b"x" * (16 << 20))
-        send(c.nodes[1], "big", "POST", "/redis/getdel/big")
-        for name in ("kv", "multi"):
-            got = send(c.nodes[1], name, *INCREMENTS[name])
-            expect(got[0] == 503 and b"too many idempotency" in got[1], got)
-            expect(h.request(*INCREMENTS[name]).status == 200, "without a key")
-        expect(send(c.nodes[1], "first", *INCREMENTS["kv"]) == first, "evicted")
-
-
-@test(full=True, plain="it makes its own users")
-def tenants_use_up_only_their_own_shares():
-    """Breaks if a group or a coordinator ignores the tenants' shares."""
+def large_replies_leave_room_for_more_keys():
+    """Breaks if the replies that are kept limit the rate of writes."""
     with Cluster(nodes=1, groups=1, options=API) as c:
-        node = c.nodes[1]
-        add(c, "root", "admin")
-        log_in(c, "root")
-        for user in "mail", "video":
-            add(c, user, "writer")
-            redis_as(node, user).ask("SET", "big", b"x" * (16 << 20))
-            for key, status in ("a", 200), ("b", 503):
-                got = send(node, key, "POST", "/redis/getdel/big",
-                           auth=basic(user, "sesame"))
-                expect(got[0] == status, (user, key, got[0]))
-        for name, request in INCREMENTS.items():
-            got = send(node, name, *request,
-                       auth=basic("root", "sesame"))
-            expect(got[0] == 200, got)
+        for i in range(10):
+            c.set("big", b"%d" % i * (8 << 20))
+            got = send(c.nodes[1], f"k{i}", "POST", "/redis/getdel/big")
+            expect(got[0] == 200, got[1][:200])
+        got = send(c.nodes[1], "k0", "POST", "/redis/getdel/big")
+        expect(got[1].count(b"0") == 8 << 20, got[1][:200])
 
 
 @test(long=True)
 def a_key_lasts_for_its_time_limit():
     """Breaks if an idle group expires an idempotency key early, or never."""
     with Cluster(nodes=1, groups=2, options=API) as c:
-        for seconds, value in ((0, b"1"), (260, b"1"), (15, b"2"), (0, b"2")):
+        for seconds, value in ((0, b"1"), (260, b"1"), (75, b"2"), (0, b"2")):
             time.sleep(seconds)
             got = send(c.nodes[1], "k", *INCREMENTS["kv"])
             expect(got[1] == value, f"after {seconds} s more: {got}")

@@ -45,8 +45,7 @@ def an_http_lock_is_handed_over_and_fences():
             refused(h.request("PUT", f"/v1/kv/a?fence={old}", b"2", headers),
                     409, "FENCED")
         for request in (("POST", "/v1/locks/l"), ("PUT", LOCK),
-                        ("POST", "/v1/locks/l?ttl_ms=9"), ("POST", LOCK, b"x"),
-                        ("PUT", "/v1/json/d?fence=1", b"{}")):
+                        ("POST", "/v1/locks/l?ttl_ms=9"), ("POST", LOCK, b"x")):
             refused(h.request(*request), 400, "INVALID")
         refused(h.request("POST", "/v1/locks/?ttl_ms=10"), 400, "KEY_EMPTY")
 

@@ -17,7 +17,8 @@
 struct key_request {
     struct exchange *x; /* NULL after the HTTP client disconnects */
     struct kv_client *client;
-    unsigned lane;
+    struct coat_call how;
+    struct once once; /* zero without an Idempotency-Key */
     enum kv_operation operation;
     bool document, removes_key;
     const char *position; /* only while responding */
@@ -92,10 +93,24 @@ static void on_reply(const struct coat_reply *reply, void *user)
 {
     struct key_request *k = user;
 
-    if (k->x)
+    if (k->x && reply)
         respond(k, reply);
     kv_pool_release(k->client);
     free(k);
+}
+
+/* `reply` is NULL if there is nothing left to answer. */
+static void on_written(const struct coat_reply *reply, void *user)
+{
+    struct key_request *k = user;
+    char detail[DOCUMENT_DETAIL_SIZE];
+    struct coat_reply decoded;
+
+    if (reply && k->document) {
+        decoded = document_decode(reply, detail);
+        reply = &decoded;
+    }
+    on_reply(reply, k);
 }
 
 static void on_position(const struct coat_reply *reply, const char *position,
@@ -112,7 +127,7 @@ static void on_cancel(void *user)
     struct key_request *k = user;
 
     k->x = NULL;
-    embedded_client_abandon(k->client->library, k->lane);
+    embedded_client_abandon(k->client->library, k->how.lane);
 }
 
 /* Returns why the headers are refused, or NULL. */
@@ -248,49 +263,81 @@ static struct document_request document_of(const struct key_request *k,
     };
 }
 
-static enum coat_status submit(struct key_request *k, const struct kv_query *q,
-                               struct slice body)
+static enum coat_status get(struct key_request *k, const struct kv_query *q)
 {
     struct coat_client *c = k->client->library;
     struct coat_bytes key = kv_bytes(q->text[KV_KEY]);
-    struct coat_call how = {.timeout = (unsigned)q->number[KV_TIMEOUT_MS]};
-    struct coat_write with = options_of(k, q);
 
-    how.consistency = q->number[KV_STALE] ? COAT_STALE : COAT_DEFAULT;
+    if (k->document) {
+        const struct document_request d = document_of(k, q, slice_str(""));
+        return q->number[KV_POSITION]
+                   ? document_get_with_position(c, &d, &k->how, on_position, k)
+                   : document_submit(c, &d, &k->how, on_reply, k);
+    }
+    return q->number[KV_POSITION]
+               ? coat_get_with_position(c, key, &k->how, on_position, k)
+               : coat_get(c, key, &k->how, on_reply, k);
+}
+
+/* Waits for the reply, unless the library has refused the request with `st`. */
+static void await(struct key_request *k, enum coat_status st)
+{
+    static const struct exchange_events events = {.cancel = on_cancel};
+    const char *why = coat_client_refusal(k->client->library);
+
+    if (st)
+        on_reply(&(struct coat_reply){.status = st, .detail = why}, k);
+    else
+        exchange_defer(k->x, &events, k);
+}
+
+static void send_write(const struct operation *o, void *user)
+{
+    struct key_request *k = user;
+    struct coat_client *c = k->client->library;
+
+    embedded_client_once(c, &k->once);
+    await(k, embedded_submit(c, o, &k->how, on_written, k));
+}
+
+/* Takes `k`. `id` is the Idempotency-Key, or empty. */
+static void submit(struct key_request *k, const struct kv_query *q,
+                   struct slice body, struct slice id)
+{
+    static const struct keyed_events events = {on_written, send_write};
+    struct document_request d;
+    struct buf room = {0};
+    struct operation o;
+
+    k->how.timeout = (unsigned)q->number[KV_TIMEOUT_MS];
+    k->how.consistency = q->number[KV_STALE] ? COAT_STALE : COAT_DEFAULT;
     /* Concurrent HTTP requests are unordered, so each gets its own lane
      * (ordering domain). On a shared lane, a retried write would delay other
      * writes to its key, or fail once they overtake it. */
-    how.lane = k->client->last_lane = k->client->last_lane % UINT_MAX + 1;
-    k->lane = how.lane;
-    if (k->document) {
-        const struct document_request d = document_of(k, q, body);
-        return q->number[KV_POSITION]
-                   ? document_get_with_position(c, &d, &how, on_position, k)
-                   : document_submit(c, &d, &how, on_reply, k);
+    k->how.lane = k->client->last_lane = k->client->last_lane % UINT_MAX + 1;
+    if (k->operation == KV_GET) {
+        await(k, get(k, q));
+        return;
     }
-    if (q->number[KV_POSITION])
-        return coat_get_with_position(c, key, &how, on_position, k);
-    switch (k->operation) {
-    case KV_PUT:
-        return coat_set_with(c, key, kv_bytes(body), &with, &how, on_reply, k);
-    case KV_POST:
-        return coat_incr(c, key, q->number[KV_INCR], &with, &how, on_reply, k);
-    case KV_DELETE:
-        return coat_delete_with(c, key, &with, &how, on_reply, k);
-    default:
-        return coat_get(c, key, &how, on_reply, k);
-    }
+    d = document_of(k, q, body);
+    o = k->document ? document_encode(&d, &room) : write_of(k, q, body);
+    if (id.size)
+        k->once = once_of_id(exchange_login(k->x), id);
+    if (id.size && claim_is_needed(k->x))
+        kv_keyed_write(k->x, id, q, &o, &events, k);
+    else
+        send_write(&o, k);
+    buf_release(&room);
 }
 
-/* Starts the request. Returns false if `k` is no longer needed, because an
- * error was sent, the request must wait, or kv_keyed_write() took over. */
+/* Starts the request and takes `k`. Returns false instead if an error was sent,
+ * or the request must wait. */
 static bool start(struct key_request *k, const struct http_request *r,
                   struct kv_query *q, struct buf *text)
 {
     const char *why =
         kv_query_parse(r, k->operation, q) ? take_headers(k, r) : q->error;
     struct slice idempotency_key, body = r->body;
-    enum coat_status st;
 
     if (!why)
         why = idempotency_key_parse(r, &idempotency_key);
@@ -310,29 +357,15 @@ static bool start(struct key_request *k, const struct http_request *r,
     k->document = q->document;
     /* A path of one character is the root. */
     k->removes_key = k->operation == KV_DELETE && q->text[KV_PATH].size <= 1;
-    if (idempotency_key.size && k->operation != KV_GET) {
-        const struct document_request d = document_of(k, q, body);
-        struct buf room = {0};
-        struct operation o =
-            k->document ? document_encode(&d, &room) : write_of(k, q, body);
-        kv_keyed_write(k->x, idempotency_key, q, &o, k->removes_key);
-        buf_release(&room);
-        return false;
-    }
     k->client = kv_pool_acquire(k->x, r, k->operation, q);
     if (!k->client)
         return false;
-    st = submit(k, q, body);
-    if (st) {
-        fail(k, st, coat_client_refusal(k->client->library));
-        kv_pool_release(k->client);
-    }
-    return !st;
+    submit(k, q, body, idempotency_key);
+    return true;
 }
 
 void kv_key(struct exchange *x, const struct http_request *r)
 {
-    static const struct exchange_events events = {.cancel = on_cancel};
     static const enum kv_operation operations[] = {
         [HTTP_GET] = KV_GET,   [HTTP_HEAD] = KV_GET,      [HTTP_PUT] = KV_PUT,
         [HTTP_POST] = KV_POST, [HTTP_DELETE] = KV_DELETE,
@@ -343,9 +376,7 @@ void kv_key(struct exchange *x, const struct http_request *r)
     struct kv_query q;
 
     *k = (struct key_request){.x = x, .operation = operations[r->method]};
-    if (start(k, r, &q, &text))
-        exchange_defer(x, &events, k);
-    else
+    if (!start(k, r, &q, &text))
         free(k);
     buf_release(&q.storage);
     buf_release(&text);

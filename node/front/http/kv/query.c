@@ -55,7 +55,8 @@ static const struct parameter {
     [KV_TRANSACTIONS] = {"transactions", KV_WATCH, BOOLEAN, 0, 0},
     [KV_PATH] = {"path", ONE_KEY, TEXT, 0, 0, true},
     [KV_INDENT] = {"indent", KV_GET, INTEGER, 0, DOCUMENT_INDENT_MAX, true},
-    [KV_FENCE] = {"fence", KV_PUT | KV_POST | KV_DELETE, INTEGER, 1, INT64_MAX},
+    [KV_FENCE] = {"fence", (ONE_KEY & ~KV_GET) | KV_DELETE_RANGE, INTEGER, 1,
+                  INT64_MAX},
     [KV_WAIT_MS] = {"wait_ms", KV_LOCK, INTEGER, 0, 3600000},
     [KV_OWNER] = {"owner", KV_LOCK, BYTES, 0, 0},
     [KV_TOKEN] = {"token", KV_RENEW | KV_UNLOCK, INTEGER, 1, INT64_MAX},
@@ -110,7 +111,7 @@ static bool applies(const struct kv_query *q, enum kv_operation operation,
                     unsigned i)
 {
     return parameters[i].operations & operation &&
-           (q->document ? i != KV_FENCE : !parameters[i].only_documents);
+           (q->document || !parameters[i].only_documents);
 }
 
 static bool take_pair(struct kv_query *q, enum kv_operation operation,

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/http/idempotency.h"
 #include "node/front/http/kv/format.h"
 #include "node/front/http/kv/kv.h"
 #include "node/front/http/kv/pool.h"
@@ -205,10 +206,9 @@ static const char *build(struct builder *b, const struct http_request *r)
     json_t *root;
 
     if (http_field(r, "if-match", &value) ||
-        http_field(r, "if-none-match", &value) ||
-        http_field(r, "idempotency-key", &value))
-        return "a transaction takes no If-Match, If-None-Match or "
-               "Idempotency-Key: use a condition in the body";
+        http_field(r, "if-none-match", &value))
+        return "a transaction takes no If-Match or If-None-Match: use a "
+               "condition in the body";
     if (has_too_many_items(r->body))
         return "a transaction has at most 128 conditions and operations";
     root =
@@ -302,7 +302,8 @@ static void on_cancel(void *user)
 }
 
 static void start(struct exchange *x, const struct http_request *r,
-                  struct kv_query *q, const struct coat_transaction *t)
+                  struct kv_query *q, const struct coat_transaction *t,
+                  const struct once *once)
 {
     static const struct exchange_events events = {.cancel = on_cancel};
     struct kv_client *client = kv_pool_acquire(x, r, KV_TXN, q);
@@ -315,7 +316,9 @@ static void start(struct exchange *x, const struct http_request *r,
     k = xmalloc(sizeof *k);
     how.lane = client->last_lane = client->last_lane % UINT_MAX + 1;
     *k = (struct txn_request){x, client, how.lane};
+    embedded_client_once(client->library, once);
     refusal.status = coat_transact(client->library, t, &how, on_reply, k);
+    embedded_client_once(client->library, NULL); /* if it was refused early */
     refusal.detail = coat_client_refusal(client->library);
     if (refusal.status)
         on_reply(&refusal, k);
@@ -328,11 +331,12 @@ void kv_txn(struct exchange *x, const struct http_request *r)
     struct builder b = {.t = coat_transaction_new()};
     struct kv_query q;
     const char *why = kv_query_parse(r, KV_TXN, &q) ? build(&b, r) : q.error;
+    struct once once;
 
     if (why)
         kv_fail(x, COAT_INVALID, why);
-    else
-        start(x, r, &q, b.t);
+    else if (idempotency_parse(x, r, &once))
+        start(x, r, &q, b.t, &once);
     coat_transaction_free(b.t);
     buf_release(&b.key);
     buf_release(&b.value);

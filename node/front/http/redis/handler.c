@@ -12,6 +12,7 @@
 #include "node/core/budget.h"
 #include "node/front/http/claim.h"
 #include "node/front/http/idempotency.h"
+#include "node/front/http/kv/pool.h"
 #include "node/front/http/redis/request.h"
 #include "node/front/redis/admin/gateway.h"
 #include "rpc/net/stream.h"
@@ -269,23 +270,75 @@ static void run(struct jobs *all, struct exchange *x, struct upstash_request *q,
     exchange_fail(x, st, NULL);
 }
 
-/* A request that waits while its idempotency key is being recorded. */
+/* A request with an idempotency key, until it runs. If a guard cannot cover all
+ * of it, a claim tells whether it is a repetition. */
 struct keyed_job {
-    struct claim claim;
+    struct exchange *x; /* NULL after the HTTP client disconnects */
     struct jobs *all;
     struct upstash_request request;
     size_t unsent;
+    struct kv_client *client; /* sends that claim; NULL if none is needed */
+    struct once once;
+    struct claim claim; /* of the old protocol, as is the plan */
     enum redis_gateway_plan plan;
+    char id[ONCE_ID_MAX + 1];
 };
 
 static void keyed_job_free(void *job)
 {
     struct keyed_job *k = job;
 
-    k->all->unsent -= k->unsent;
+    if (k->x)
+        k->all->unsent -= k->unsent;
+    if (k->client)
+        kv_pool_release(k->client);
     claim_release(&k->claim);
     buf_release(&k->request.resp);
     free(k);
+}
+
+static void on_cancel(void *job)
+{
+    struct keyed_job *k = job;
+
+    k->all->unsent -= k->unsent;
+    k->x = NULL;
+}
+
+static void on_id_claimed(const struct coat_reply *r, void *job)
+{
+    struct keyed_job *k = job;
+    struct redis_gateway_options o = {
+        .repeated = embedded_reply_is_repeated(k->client->library)};
+
+    if (k->x && r->status == COAT_CROSS_GROUP) {
+        if (k->request.format.kind != UPSTASH_COMMAND) /* under a derived ID */
+            upstash_request_guard(&k->request, once_name(&k->once));
+        run(k->all, k->x, &k->request, o);
+    } else if (k->x) {
+        exchange_fail(k->x, (enum status)r->status, NULL);
+    }
+    keyed_job_free(k);
+}
+
+static void run_guarded(struct keyed_job *k)
+{
+    static const struct exchange_events events = {.cancel = on_cancel};
+    struct coat_reply refusal = {0};
+
+    if (!k->client) {
+        upstash_request_guard(&k->request, slice_str(k->id));
+        run(k->all, k->x, &k->request, (struct redis_gateway_options){0});
+        keyed_job_free(k);
+        return;
+    }
+    k->once = once_of_id(exchange_login(k->x), slice_str(k->id));
+    once_describe(&k->once, buf_slice(&k->request.resp));
+    exchange_defer(k->x, &events, k);
+    refusal.status = embedded_claim(k->client->library, &k->once, 0, 0,
+                                    CLAIM_MS, on_id_claimed, k);
+    if (refusal.status)
+        on_id_claimed(&refusal, k);
 }
 
 static void on_claimed(struct claim *c, bool granted)
@@ -293,32 +346,46 @@ static void on_claimed(struct claim *c, bool granted)
     struct keyed_job *k = CONTAINER_OF(c, struct keyed_job, claim);
     struct redis_gateway_options o = {.repeated = c->repeated};
 
+    if (granted && c->guarded) {
+        run_guarded(k);
+        return;
+    }
     if (k->plan != REDIS_GATEWAY_FIRST_ONLY)
         o.session = c->session;
     if (granted && k->plan == REDIS_GATEWAY_TRANSACTION)
         upstash_request_wrap(&k->request);
     if (granted)
-        run(k->all, c->submission.x, &k->request, o);
+        run(k->all, k->x, &k->request, o);
     keyed_job_free(k);
 }
 
-/* Claims the idempotency key, then runs `q`. Takes ownership of q->resp. */
-static void run_keyed(struct jobs *all, struct exchange *x,
-                      const struct upstash_request *q, struct slice key,
-                      enum redis_gateway_plan plan)
+/* Runs k->request, which has the idempotency key k->id. Takes `k`. */
+static void run_keyed(struct keyed_job *k, const struct http_request *r,
+                      bool unguardable)
 {
     static const struct exchange_events events = {.cancel = keyed_job_free};
-    struct keyed_job *k = xmalloc(sizeof *k);
-    uint8_t form = (uint8_t)q->format.kind;
+    const struct upstash_request *q = &k->request;
+    const struct slice keyspace =
+        slice_str(q->keyspace[0] ? q->keyspace : "default");
+    struct kv_query query = {.text[KV_KEYSPACE] = keyspace,
+                             .number[KV_TIMEOUT_MS] = CLAIM_MS};
+    const uint8_t form = (uint8_t)q->format.kind;
 
-    *k = (struct keyed_job){.all = all, .request = *q, .unsent = q->resp.size,
-                            .plan = plan};
-    all->unsent += k->unsent;
-    claim_add(&k->claim, slice_of(&form, 1));
-    claim_add(&k->claim, slice_str(q->keyspace[0] ? q->keyspace : "default"));
-    claim_add(&k->claim, buf_slice(&q->resp));
-    exchange_defer(x, &events, k);
-    claim_start(&k->claim, x, key, MS(CLAIM_MS), true, on_claimed);
+    k->all->unsent += k->unsent;
+    if (unguardable)
+        k->client = kv_pool_acquire(k->x, r, KV_POST, &query);
+    if (unguardable && !k->client) {
+        keyed_job_free(k);
+    } else if (q->fence || !claim_is_needed(k->x)) {
+        run_guarded(k);
+    } else {
+        claim_add(&k->claim, slice_of(&form, 1));
+        claim_add(&k->claim, keyspace);
+        claim_add(&k->claim, buf_slice(&q->resp));
+        exchange_defer(k->x, &events, k);
+        claim_start(&k->claim, k->x, slice_str(k->id), MS(CLAIM_MS), true,
+                    on_claimed);
+    }
 }
 
 void upstash_handle(struct exchange *x, const struct http_request *r)
@@ -327,6 +394,7 @@ void upstash_handle(struct exchange *x, const struct http_request *r)
                                                   .stop = free};
     struct jobs *all = exchange_loop_state(x, &module);
     enum redis_gateway_plan plan = REDIS_GATEWAY_READS;
+    bool unguardable = false;
     struct upstash_request q;
     struct slice key;
     const char *why = idempotency_key_parse(r, &key);
@@ -346,10 +414,21 @@ void upstash_handle(struct exchange *x, const struct http_request *r)
         exchange_error(x, q.code, "INVALID", q.error, false);
         return;
     }
-    if (key.size && !q.read_only)
-        plan = redis_gateway_plan(exchange_loop(x), buf_slice(&q.resp));
-    if (plan == REDIS_GATEWAY_READS)
+    if ((key.size || q.fence) && !q.read_only)
+        plan = redis_gateway_plan(exchange_loop(x), buf_slice(&q.resp),
+                                  &unguardable);
+    if (q.fence && unguardable) {
+        buf_release(&q.resp);
+        exchange_error(x, 400, "INVALID", "ERR not executed: only writes to "
+                       "one database, scripts and messages take fence", false);
+    } else if (plan != REDIS_GATEWAY_READS && key.size) {
+        struct keyed_job *k = xmalloc(sizeof *k);
+        *k = (struct keyed_job){x, all, q, q.resp.size, .plan = plan};
+        memcpy(k->id, key.data, key.size);
+        run_keyed(k, r, unguardable);
+    } else {
+        if (plan != REDIS_GATEWAY_READS)
+            upstash_request_guard(&q, key);
         run(all, x, &q, (struct redis_gateway_options){0});
-    else
-        run_keyed(all, x, &q, key, plan);
+    }
 }

@@ -18,7 +18,7 @@ static bool is_list(const struct upstash_reply *r)
 static bool in_preamble(const struct upstash_reply *r)
 {
     return (r->format.kind == UPSTASH_TRANSACTION || r->format.wrapped) &&
-           r->preamble < r->format.commands + 2;
+           r->preamble < r->format.commands + 2 * r->format.guards + 2;
 }
 
 /* Appends JSON quotes or brackets, which server-sent events omit. */
@@ -211,16 +211,19 @@ static void put_number(struct upstash_reply *r, uint8_t type, struct slice text,
 static void take_preamble(struct upstash_reply *r, uint8_t type,
                           struct slice text, struct buf *out)
 {
-    bool of_exec = r->preamble > r->format.commands;
+    const uint32_t queued = r->format.commands + r->format.guards;
+    const bool of_exec = r->preamble == queued + 1;
     int64_t n;
 
-    if (type == '-' && of_exec)
+    if (r->preamble > queued + 1) /* a marker's result */
+        r->malformed = type != '+' && type != '-';
+    else if (type == '-' && of_exec)
         fail_request(r, text, out);
     else if (type == '-')
         keep_error(r, text);
     else if (of_exec)
         r->malformed = type != '*' || !resp_to_integer(text, &n) ||
-                       n != r->format.commands || r->error.size;
+                       n != queued || r->error.size;
     else
         r->malformed = type != '+';
     r->preamble += !r->malformed;
@@ -296,7 +299,8 @@ unsigned upstash_reply_code(const struct upstash_reply *r, bool read_only)
         const char *prefix;
         unsigned code;
     } codes[] = {{"NOAUTH ", 401},   {"NOPERM ", 403},  {"CLUSTERDOWN ", 503},
-                 {"TRYAGAIN ", 503}, {"LOADING ", 503}, {"UNKNOWN ", 504}};
+                 {"TRYAGAIN ", 503}, {"LOADING ", 503}, {"UNKNOWN ", 504},
+                 {"FENCED ", 409},   {"REUSED ", 422}};
 
     if (!r->error.size)
         return 200;

@@ -19,6 +19,7 @@ enum upstash_kind {
 struct upstash_format {
     enum upstash_kind kind;
     uint32_t commands; /* at least 1; without MULTI and EXEC */
+    uint32_t guards;   /* markers that come first in the transaction */
     bool wrapped;      /* a command or pipeline that runs as a transaction */
     bool base64;
     bool resp; /* the replies are passed on unchanged */

@@ -2,6 +2,7 @@
 #include "node/front/http/redis/request.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "node/front/http/json_text.h"
 #include "node/front/http/redis/commands.h"
@@ -90,10 +91,14 @@ static bool take_parameter(struct upstash_request *q, struct url_command *w,
     if (db || slice_equal(name, slice_str("keyspace")))
         return decode(q, w, value, true) &&
                take_keyspace(q, db, buf_slice(&w->decoded));
+    if (slice_equal(name, slice_str("fence")))
+        return (!q->fence && resp_to_integer(value, &q->fence) &&
+                q->fence > 0) ||
+               refuse(q, 400, "fence takes one positive integer");
     if (http_is(name, "_token"))
         return refuse(q, 400, "send the token in the Authorization header");
     if (!w->count)
-        return refuse(q, 400, "unknown parameter: use db or keyspace");
+        return refuse(q, 400, "unknown parameter: use db, keyspace or fence");
     return add_argument(q, w, name, true) &&
            (!has_value || add_argument(q, w, value, true));
 }
@@ -248,4 +253,40 @@ void upstash_request_wrap(struct upstash_request *q)
     memmove(q->resp.data + sizeof multi - 1, q->resp.data, size);
     memcpy(q->resp.data, multi, sizeof multi - 1);
     json_text_raw(&q->resp, exec);
+}
+
+void upstash_request_guard(struct upstash_request *q, struct slice id)
+{
+    char token[RESP_INTEGER_SIZE];
+    const struct slice guards[][2] = {
+        {slice_str("COAT.ONCE"), id},
+        {slice_str("COAT.FENCE"),
+         slice_of(token, q->fence ? resp_from_integer(token, q->fence) : 0)}};
+    const bool single = q->format.kind == UPSTASH_COMMAND;
+    struct buf out = {0};
+    struct slice rest;
+
+    if (!single)
+        upstash_request_wrap(q);
+    rest = buf_slice(&q->resp);
+    if (single) {
+        const size_t n = strtoul((const char *)rest.data + 1, NULL, 10);
+        resp_array(&out, n + (id.size ? 2 : 0) + (q->fence ? 2 : 0));
+        (void)http_cut(&rest, '\n');
+    } else {
+        json_text_raw(&out, multi);
+        rest = slice_of(rest.data + out.size, rest.size - out.size);
+    }
+    for (unsigned i = 0; i < ARRAY_LEN(guards); i++) {
+        if (!guards[i][1].size)
+            continue;
+        if (!single)
+            resp_array(&out, 2);
+        resp_bulk(&out, guards[i][0]);
+        resp_bulk(&out, guards[i][1]);
+        q->format.guards += !single;
+    }
+    buf_append(&out, rest.data, rest.size);
+    buf_release(&q->resp);
+    q->resp = out;
 }

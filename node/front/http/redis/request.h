@@ -10,6 +10,7 @@ struct upstash_request {
     struct upstash_format format;
     struct buf resp;                      /* including any MULTI and EXEC */
     char keyspace[KEYSPACE_NAME_MAX + 1]; /* "" for the default keyspace */
+    int64_t fence;                        /* 0: none */
     bool read_only;                       /* the method is GET or HEAD */
 
     unsigned code; /* HTTP status on failure */
@@ -33,5 +34,8 @@ MUST_CHECK bool upstash_request_parse(const struct http_request *r,
 /* Wraps the commands in MULTI and EXEC, without changing the response
  * format. */
 void upstash_request_wrap(struct upstash_request *q);
+/* Guards the commands with `id`, unless it is empty, and with the request's
+ * token. A pipeline becomes a transaction. */
+void upstash_request_guard(struct upstash_request *q, struct slice id);
 
 #endif

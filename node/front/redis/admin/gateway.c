@@ -2,6 +2,7 @@
 #include "node/front/redis/admin/gateway.h"
 
 #include "node/front/redis/call.h"
+#include "node/front/redis/coat/guards.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/multi.h"
 #include "rpc/net/memory.h"
@@ -60,13 +61,15 @@ static bool has_effects(const struct redis_command *what)
            what->flags & (REDIS_WRITE | REDIS_PUBSUB | REDIS_CHANGES_USERS);
 }
 
-static enum redis_gateway_plan plan_of(struct loop *l,
-                                       const struct redis_args *a)
+static enum redis_gateway_plan
+plan_of(struct loop *l, const struct redis_args *a, bool *unguardable)
 {
     const struct redis_command *what = redis_command_of(a);
 
     if (!what || !redis_arity_fits(what, a->n) || !has_effects(what))
         return REDIS_GATEWAY_READS;
+    *unguardable |=
+        redis_guarding_of(what) == GUARDING_NEVER && !redis_is_wrapper(what);
     if (what->flags & REDIS_SCRIPT)
         return REDIS_GATEWAY_TRANSACTION;
     if (!what->call || (what->flags & REDIS_BLOCKING &&
@@ -78,18 +81,23 @@ static enum redis_gateway_plan plan_of(struct loop *l,
                                                   : REDIS_GATEWAY_TRANSACTION;
 }
 
-enum redis_gateway_plan redis_gateway_plan(struct loop *l,
-                                           struct slice commands)
+enum redis_gateway_plan
+redis_gateway_plan(struct loop *l, struct slice commands, bool *unguardable)
 {
-    enum redis_gateway_plan plan = REDIS_GATEWAY_READS;
+    enum redis_gateway_plan plan = REDIS_GATEWAY_READS, own;
     struct resp_parser parser = {0};
     size_t size = 0;
 
-    for (size_t at = 0; at < commands.size && !plan; at += size) {
+    *unguardable = false;
+    for (size_t at = 0; at < commands.size; at += size) {
         struct slice rest = slice_of(commands.data + at, commands.size - at);
-        plan = resp_parse(&parser, rest, &size) == RESP_COMMAND
-                   ? plan_of(l, &(struct redis_args){&parser, parser.n_args})
-                   : REDIS_GATEWAY_TRANSACTION;
+        if (resp_parse(&parser, rest, &size) != RESP_COMMAND) {
+            plan = REDIS_GATEWAY_TRANSACTION;
+            break;
+        }
+        own = plan_of(l, &(struct redis_args){&parser, parser.n_args},
+                      unguardable);
+        plan = plan ? plan : own;
     }
     resp_parser_release(&parser);
     return plan && size < commands.size ? REDIS_GATEWAY_TRANSACTION : plan;

@@ -29,12 +29,12 @@ struct redis_gateway_options {
     bool events;        /* allows subscriptions and MONITOR */
     size_t transaction; /* bytes from MULTI through EXEC; 0 without MULTI */
     /* For requests with an idempotency key. */
-    struct session session; /* used by the request's only write, or zero */
+    struct session session; /* of the only write (http/claim.h), or zero */
     bool repeated;          /* an earlier request had the same key */
 };
 
-/* How a request with an idempotency key has to run. Duplicates are detected by
- * the session table of one group, so all copies of a request must take the same
+/* How a request runs under a claim's session (http/claim.h). Duplicates are
+ * detected by the session table of one group, so all copies must take the same
  * route. The plan therefore depends only on the request's commands. */
 enum redis_gateway_plan {
     REDIS_GATEWAY_READS,       /* changes no data; needs no deduplication */
@@ -43,9 +43,10 @@ enum redis_gateway_plan {
     REDIS_GATEWAY_FIRST_ONLY,  /* without a session: a repetition is refused */
 };
 
-/* Chooses the plan for a request, whose `commands` are encoded in RESP. */
-enum redis_gateway_plan redis_gateway_plan(struct loop *l,
-                                           struct slice commands);
+/* Chooses the plan for a request, whose `commands` are encoded in RESP. Sets
+ * `*unguardable` if one of them has effects that no guard covers. */
+enum redis_gateway_plan
+redis_gateway_plan(struct loop *l, struct slice commands, bool *unguardable);
 
 /* Opens an in-process Redis connection with the rights of `login`. `keyspace`
  * may be any keyspace, not only a numbered database; if empty, it is the

@@ -83,3 +83,17 @@ TEST(a_lost_reply_may_have_been_executed)
     gives(exec, "+OK\r\n", 504, LOST);
     gives(one, "*2\r\n:1\r\n", 200, NULL);
 }
+
+TEST(the_markers_of_guards_have_no_results)
+{
+    struct upstash_format f = {UPSTASH_PIPELINE, 1, .guards = 2,
+                               .wrapped = true};
+#define QUEUED "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n"
+
+    gives(f, QUEUED "*3\r\n+OK\r\n-E\r\n:7\r\n", 200, "[{'result':7}]");
+    gives(f, QUEUED "*3\r\n+OK\r\n", 200, "[" LOST "]");
+    gives(f, QUEUED "-REUSED x\r\n", 422, "{'error':'REUSED x'}");
+    f.resp = true;
+    gives(f, QUEUED "*3\r\n+OK\r\n+OK\r\n:7\r\n", 200, ":7\r\n");
+    gives(f, QUEUED "-FENCED x\r\n", 409, "-FENCED x\r\n");
+}
