@@ -105,6 +105,20 @@ enum coat_status coat_run_wait(struct coat_session *session,
                                const struct coat_call *how,
                                struct coat_answer **answer);
 
+/* The same, but present a fencing token for each key that the command or script
+ * writes. If one of them has seen a higher token, nothing is written, and the
+ * status is COAT_FENCED. A read ignores the token. A write ends
+ * COAT_WRONG_VERSION until the cluster has been upgraded to 0.6.0. */
+enum coat_status coat_run_fenced(struct coat_client *client,
+                                 const struct coat_bytes *words, size_t n,
+                                 uint64_t fence, const struct coat_call *how,
+                                 coat_on_reply *on_reply, void *user);
+enum coat_status coat_run_fenced_wait(struct coat_session *session,
+                                      const struct coat_bytes *words, size_t n,
+                                      uint64_t fence,
+                                      const struct coat_call *how,
+                                      struct coat_answer **answer);
+
 /* Add a command on keys to the transaction's current list. Read the `value` of
  * its result with coat_answer_of(). It does not block, and cannot be a script.
  *

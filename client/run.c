@@ -5,8 +5,10 @@
 #include "client/engine/pieces.h"
 #include "client/stream/command.h"
 #include "proto/base/headroom.h"
+#include "proto/call/answer.h"
 #include "proto/call/copy_database.h"
 #include "proto/call/function.h"
+#include "proto/op/guard.h"
 #include "proto/value_limit.h"
 
 static const char wrong_number[] = "wrong number of arguments for this command";
@@ -66,23 +68,84 @@ static const char *encode(struct coat_client *c, const struct slice *words,
     return NULL;
 }
 
-static enum coat_status submit(struct coat_client *c, struct slice *words,
-                               uint32_t n, const struct coat_call *how,
+/* ---- fenced scripts: a MULTI of a guard step and the script ---- */
+
+struct caller {
+    coat_on_reply *on_reply;
+    void *user;
+};
+
+static void on_guarded(const struct coat_reply *raw, void *user)
+{
+    const struct caller caller = *(struct caller *)user;
+    struct reader in = reader_of(slice_of(raw->value.data, raw->value.size));
+    struct coat_reply r = *raw;
+    struct answer_item item;
+
+    free(user);
+    /* A script that was stopped has only its error. */
+    if (!r.status && !answer_read(&in, &item) && item.kind == ANSWER_ARRAY &&
+        !answer_read(&in, &item)) {
+        r.value = COAT_BYTES(in.at, reader_left(&in));
+        if (item.integer == GUARD_FENCED)
+            r = (struct coat_reply){.status = COAT_FENCED,
+                                    .detail = status_text(STATUS_FENCED),
+                                    .attempts = r.attempts};
+    }
+    if (caller.on_reply)
+        caller.on_reply(&r, caller.user);
+}
+
+static enum coat_status submit_guarded(struct coat_client *c,
+                                       const struct operation *script,
+                                       uint64_t fence,
+                                       const struct coat_call *how,
+                                       struct caller caller)
+{
+    const struct operation guard = guard_step(NULL, fence, 1);
+    struct caller *kept = xmalloc(sizeof *kept);
+    struct buf value = {0};
+    struct operation o;
+    enum coat_status rv;
+
+    *kept = caller;
+    eval_encode_multi(&(struct exec){.n_calls = 2}, &value);
+    operation_encode(&guard, &value);
+    operation_encode(script, &value);
+    o = eval_of_multi(script->key, buf_slice(&value));
+    o.argument |= script->argument & EVAL_ANYWHERE;
+    rv = operate_submit(c, &o, how, on_guarded, kept);
+    if (rv)
+        free(kept);
+    buf_release(&value);
+    return rv;
+}
+
+/* ---- submitting ---- */
+
+static enum coat_status submit(struct coat_client *c,
+                               const struct command_request *q,
+                               const struct coat_call *how,
                                coat_on_reply *on_reply, void *user)
 {
     struct buf value = {0};
-    struct operation o;
-    struct command_request q = {words, n};
+    struct operation o = {0};
     bool planned = false;
     enum coat_status rv;
 
-    c->why = encode(c, words, n, &value, &o, &planned);
+    c->why = encode(c, q->words, q->n, &value, &o, &planned);
+    if (q->fence && eval_is_for_store(&o))
+        c->why = "FUNCTION takes no fencing token";
+    command_fence(&o, q->fence);
     if (planned)
-        rv = command_submit(c, &q, how, on_reply, user);
+        rv = command_submit(c, q, how, on_reply, user);
     else if (c->why)
         rv = COAT_INVALID;
     else if (o.op == OP_LOOK)
         rv = pieces_submit(c, &o, how, COMMAND_ANSWER_MAX, on_reply, user);
+    else if (o.op == OP_EVAL && q->fence)
+        rv = submit_guarded(c, &o, q->fence, how,
+                            (struct caller){on_reply, user});
     else
         rv = operate_submit(c, &o, how, on_reply, user);
     buf_release(&value);
@@ -113,18 +176,38 @@ enum status command_words(const struct coat_bytes *words, size_t n,
     return STATUS_OK;
 }
 
+static enum coat_status run(struct coat_client *c,
+                            const struct coat_bytes *words, size_t n,
+                            uint64_t fence, const struct coat_call *how,
+                            coat_on_reply *on_reply, void *user)
+{
+    struct slice *slices;
+    enum coat_status rv;
+
+    c->why = NULL;
+    rv = (enum coat_status)command_words(words, n, &slices, &c->why);
+    if (!rv)
+        rv = submit(c, &(struct command_request){slices, (uint32_t)n, fence},
+                    how, on_reply, user);
+    free(slices);
+    return rv;
+}
+
 enum coat_status coat_run(struct coat_client *client,
                           const struct coat_bytes *words, size_t n,
                           const struct coat_call *how, coat_on_reply *on_reply,
                           void *user)
 {
-    struct slice *slices;
-    enum coat_status rv;
+    return run(client, words, n, 0, how, on_reply, user);
+}
 
-    client->why = NULL;
-    rv = (enum coat_status)command_words(words, n, &slices, &client->why);
-    if (!rv)
-        rv = submit(client, slices, (uint32_t)n, how, on_reply, user);
-    free(slices);
-    return rv;
+enum coat_status coat_run_fenced(struct coat_client *client,
+                                 const struct coat_bytes *words, size_t n,
+                                 uint64_t fence, const struct coat_call *how,
+                                 coat_on_reply *on_reply, void *user)
+{
+    if (fence)
+        return run(client, words, n, fence, how, on_reply, user);
+    client->why = "a fencing token must not be 0";
+    return COAT_INVALID;
 }

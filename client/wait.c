@@ -106,14 +106,14 @@ enum coat_status coat_transact_wait(struct coat_session *s,
     return WAIT(s, reply, coat_transact, t, how);
 }
 
-enum coat_status coat_run_wait(struct coat_session *s,
-                               const struct coat_bytes *words, size_t n,
-                               const struct coat_call *how,
-                               struct coat_answer **answer)
+/* Waits for a command whose submission has returned `rv`. */
+static enum coat_status wait_for_answer(struct coat_session *s,
+                                        enum coat_status rv,
+                                        struct coat_answer **answer)
 {
     const struct coat_reply *reply;
-    enum coat_status rv = WAIT(s, &reply, coat_run, words, n, how);
 
+    rv = coat_session_wait(s, rv, &reply);
     if (!answer)
         return rv;
     errno = 0;
@@ -122,6 +122,29 @@ enum coat_status coat_run_wait(struct coat_session *s,
         return rv;
     return errno == ENOMEM ? session_end(s, COAT_UNKNOWN, DETAIL_REPLY_DROPPED)
                            : COAT_BAD_MESSAGE;
+}
+
+enum coat_status coat_run_wait(struct coat_session *s,
+                               const struct coat_bytes *words, size_t n,
+                               const struct coat_call *how,
+                               struct coat_answer **answer)
+{
+    return wait_for_answer(
+        s,
+        coat_run(coat_session_client(s), words, n, how, coat_session_reply, s),
+        answer);
+}
+
+enum coat_status coat_run_fenced_wait(struct coat_session *s,
+                                      const struct coat_bytes *words, size_t n,
+                                      uint64_t fence,
+                                      const struct coat_call *how,
+                                      struct coat_answer **answer)
+{
+    return wait_for_answer(s,
+                           coat_run_fenced(coat_session_client(s), words, n,
+                                           fence, how, coat_session_reply, s),
+                           answer);
 }
 
 enum coat_status coat_keyspace_create_wait(

@@ -36,6 +36,7 @@ struct command {
     struct flow flow;
     struct coat_call how;
     bool firm; /* the caller has set how.timeout */
+    uint64_t fence;
     coat_on_reply *on_reply;
     void *user;
 
@@ -219,6 +220,7 @@ static void call(struct command *x, struct operation o,
     }
     o.value = buf_slice(&value);
     o.argument |= rng_next(&c->rng) << 32;
+    command_fence(&o, x->fence);
     /* The request takes the place of our copy, which must not keep it out. */
     c->bytes -= x->size;
     rv = o.op == OP_LOOK
@@ -419,7 +421,7 @@ static struct command *command_new(const struct command_request *q)
         .flow = {.on_tick = on_tick, .on_other_cluster = on_other_cluster,
                  .on_close = on_tick},
         .busy = true, .due = true, .failure = COAT_BUSY, .ends = INSTANT_NEVER,
-        .size = size, .n = q->n};
+        .fence = q->fence, .size = size, .n = q->n};
     at = (uint8_t *)(x->words + q->n);
     for (uint32_t i = 0; i < q->n; at += q->words[i++].size) {
         x->words[i] = slice_of(at, q->words[i].size);

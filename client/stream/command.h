@@ -18,7 +18,17 @@ enum { COMMAND_ANSWER_MAX = 1 << 30 }; /* documented in coatcheck_run.h */
 struct command_request {
     const struct slice *words; /* copied */
     uint32_t n;
+    uint64_t fence; /* 0: none */
 };
+
+/* Makes a call present `fence`, unless that is 0 or the call only reads. */
+static inline void command_fence(struct operation *o, uint64_t fence)
+{
+    if (fence && o->op == OP_CALL) {
+        o->flags |= OPERATION_IF_FENCE;
+        o->fence = fence;
+    }
+}
 
 /* Checks a caller's command, and gives an array that borrows its words, or
  * NULL. May set `*why`. Defined in run.c. */

@@ -20,7 +20,6 @@
 #include "client/stream/position.h"
 #include "proto/json/doc.h"
 #include "proto/text/unicode.h"
-#include "proto/call/call_flags.h"
 #include "proto/op/value_type.h"
 
 /* ---- set ---- */
@@ -86,10 +85,10 @@ static error_t set_take(int key, char *arg, struct argp_state *state)
             argp_error(state, "--keep-ttl cannot be combined with --ttl or "
                        "--deadline");
         if (a->document &&
-            (a->with.flags & ~(CALL_CONDITIONS | (unsigned)COAT_KEEP_TTL) ||
+            (a->with.flags & (COAT_IF_VALUE | COAT_PREVIOUS) ||
              a->with.deadline))
             argp_error(state, "--type json cannot be combined with --deadline, "
-                       "--if-value, --if-fence or --previous");
+                       "--if-value or --previous");
         return 0;
     default:
         return options_take(set_rows, a, key, arg, state);

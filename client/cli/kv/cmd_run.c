@@ -5,16 +5,28 @@
 #include <stdlib.h>
 
 #include "client/cli/kv/keys.h"
+#include "client/cli/options.h"
 #include "proto/call/answer.h"
 #include "proto/call/score_text.h"
 
 struct run_args {
     char **words;
     unsigned n;
+    uint64_t fence;
 };
 
+static const struct option_row rows[] = {
+    {"if-fence", "TOKEN",
+     OPTION_NUMBER(run_args, fence, parse_u64, 1, UINT64_MAX),
+     "Only if no key that it writes has seen a higher fencing token (see "
+     "coatcheck lock)",
+     .error = "--if-fence must be a lock's token, not '%s'"},
+    {0},
+};
+OPTIONS_FOR_ARGP(options, rows)
+
 /* Options end at the command's name, so a later "-inf" is an argument. */
-static error_t take(int key, char *arg UNUSED, struct argp_state *state)
+static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct run_args *a = state->input;
 
@@ -28,12 +40,12 @@ static error_t take(int key, char *arg UNUSED, struct argp_state *state)
         argp_error(state, "missing Redis command");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, a, key, arg, state);
     }
 }
 
 static const struct argp argp = {
-    NULL, take, "COMMAND [ARGUMENT...]",
+    options, take, "COMMAND [ARGUMENT...]",
     "Run a Redis command on hashes, sets, sorted sets, lists, streams, JSON "
     "documents, Bloom filters, strings or keys, a script (EVAL) or a function "
     "(FCALL). The command is atomic, "
@@ -165,7 +177,9 @@ int cmd_run(struct cli *cli, int argc, char **argv)
     words = xcalloc(a.n, sizeof *words);
     for (unsigned i = 0; i < a.n; i++)
         words[i] = COAT_STR(a.words[i]);
-    rv = coat_run_wait(k.session, words, a.n, NULL, &answer);
+    rv = a.fence ? coat_run_fenced_wait(k.session, words, a.n, a.fence, NULL,
+                                        &answer)
+                 : coat_run_wait(k.session, words, a.n, NULL, &answer);
     code = rv ? keys_fail(&k, "run", slice_str(a.words[0]), rv)
               : print(cli, a.words[0], answer);
     coat_answer_free(answer);

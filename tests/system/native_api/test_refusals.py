@@ -230,6 +230,10 @@ def who_does_not_hold_a_lock_is_refused(r):
         r.refused(4, "FENCED", *words, "--if-fence", first, names=["token"])
     r.refused(4, "FENCED", "txn", f"if fence guarded {first}",
               "then set guarded x", "else set guarded y", names=["token"])
+    r.run("run", "--if-fence", second, "JSON.SET", "paper", "$", "{}")
+    r.refused(4, "FENCED", "run", "--if-fence", first, "DEL", "paper")
+    r.refused(4, "FENCED", "set", "paper", "[]", "--type", "json",
+              "--if-fence", first)
     r.run("txn", f"if fence guarded {second}", "then append guarded !")
     got = r.run("get", "guarded").text
     expect(got == "second!", f"guarded is '{got}'")

@@ -222,4 +222,34 @@ TEST(a_transaction_includes_commands)
     coat_disconnect(s);
 }
 
+/* Breaks if some way to send a command loses its token, or a script's answer
+ * keeps the guard's. */
+TEST(any_write_can_be_fenced)
+{
+    static const char script[] = "return redis.call('rpush', ARGV[1], 'x')";
+    const struct {
+        const struct coat_bytes *words;
+        size_t n;
+    } writes[] = {
+        {WORDS(W("RPUSH"), W("fenced"), W("x"))},
+        {WORDS(W("EVAL"), W(script), W("0"), W("fenced"))},
+        {WORDS(W("BLPOP"), W("fenced"), W("0"))},
+        {WORDS(W("DEL"), W("a"), W("b"), W("c"), W("fenced"))}};
+    struct coat_session *s = connect_to_node();
+    struct coat_answer *a;
+
+    for (unsigned i = 0; i < ARRAY_LEN(writes); i++) {
+        const struct coat_bytes *words = writes[i].words;
+        const size_t n = writes[i].n;
+        assert_false(coat_run_fenced_wait(s, words, n, 10 + i, NULL, &a));
+        assert_true(i > 1 || a->integer == i + 1);
+        coat_answer_free(a);
+        assert_int_equal(coat_run_fenced_wait(s, words, n, 9 + i, NULL, &a),
+                         COAT_FENCED);
+        assert_int_equal(coat_run_fenced_wait(s, words, n, 0, NULL, &a),
+                         COAT_INVALID);
+    }
+    coat_disconnect(s);
+}
+
 TEST_GROUP(start, stop)
