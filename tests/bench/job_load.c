@@ -1,4 +1,4 @@
-/* job_load.c - the closed-loop load of jobs.py.
+/* job_load.c - the closed-loop load of jobs.py and guards.py.
  *
  *   job_load PORT[:CA_FILE] CONNECTIONS WARM_UP SECONDS ROUNDS KEYS < STEPS
  *
@@ -11,12 +11,16 @@
  * A step is "KIND COUNT SIZE\n", followed by SIZE bytes to send. Its kind is
  *   r  Redis commands, with COUNT replies
  *   ?  the same, but the round ends here unless the last reply was nil
+ *   k  the same as r, and the first string in the replies is kept
  *   h  an HTTP scan, with COUNT records
+ *   w  any other HTTP request
+ *   =  before the steps, with COUNT 0: the string that is kept at first
  *
  * In the bytes, '@', a letter, any character and ten dots form a field, which
  * is replaced by a number. Equal fields of a round get equal numbers.
  *   R  one of KEYS    K  the same, but a tenth of them get half of the draws
- *   U  unique         T  now, in ms    W  a second ago    S  now, in seconds */
+ *   U  unique         T  now, in ms    W  a second ago    S  now, in seconds
+ * "@@" is replaced by the kept string, with its RESP framing. */
 #include <limits.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -28,6 +32,7 @@
 #include "tests/bench/loopback.h"
 
 enum { FIELD = 13, STEPS_MAX = 8, BYTES_MAX = 1 << 19, BUCKETS = 100000 };
+enum { KEPT_MAX = 1 << 14 };
 
 struct step {
     char kind;
@@ -40,7 +45,8 @@ struct connection {
     struct loopback socket;
     const struct step *step;
     long due; /* replies and array elements */
-    bool nil;
+    bool nil, keeps;
+    char kept[KEPT_MAX];
     uint64_t seed;
     double began;
     size_t size;
@@ -48,6 +54,7 @@ struct connection {
 };
 
 static struct step steps[STEPS_MAX + 1]; /* ends with a zeroed one */
+static char first_kept[KEPT_MAX];
 static uint64_t keys;
 static long errors, tenths_of_ms[BUCKETS];
 
@@ -103,8 +110,9 @@ static uint64_t number(const struct connection *c, const char *field)
 
 static void send_step(struct connection *c)
 {
-    static char out[BYTES_MAX + FIELD];
+    static char out[BYTES_MAX + KEPT_MAX];
     const struct step *s = c->step;
+    size_t size = s->size;
 
     if (s == steps) {
         c->seed = mix(c->seed);
@@ -112,12 +120,20 @@ static void send_step(struct connection *c)
     }
     memcpy(out, s->bytes, s->size + 1);
     for (char *p = strchr(out, '@'); p; p = strchr(p, '@')) {
+        if (p[1] == '@') {
+            const size_t kept = strlen(c->kept);
+            memmove(p + kept, p + 2, strlen(p + 2) + 1);
+            p = mempcpy(p, c->kept, kept);
+            size += kept - 2;
+            continue;
+        }
         uint64_t n = number(c, p);
         for (int i = FIELD; i--; n /= 10)
             p[i] = (char)('0' + n % 10);
     }
     c->due = s->count;
-    require(loopback_write(c->socket, out, s->size) == (ssize_t)s->size,
+    c->keeps = s->kind == 'k';
+    require(loopback_write(c->socket, out, size) == (ssize_t)size,
             "cannot send");
 }
 
@@ -136,6 +152,21 @@ static bool parse_scan(struct connection *c)
     return true;
 }
 
+static bool parse_response(struct connection *c)
+{
+    static const char field[] = "\r\nContent-Length:";
+    const char *end = strstr(c->in, "\r\n\r\n");
+    const char *length = strcasestr(c->in, field);
+
+    if (!end || (length && c->size < (size_t)(end + 4 - c->in) +
+                                         (size_t)atol(length + strlen(field))))
+        return false;
+    if (c->in[9] != '2')
+        count_error(end + 4);
+    c->size = 0;
+    return true;
+}
+
 static bool parse_replies(struct connection *c)
 {
     const char *p = c->in, *eol;
@@ -148,6 +179,11 @@ static bool parse_replies(struct connection *c)
         if (*p == '-')
             count_error(p);
         c->nil = *p == '$' && n < 0;
+        if (*p == '$' && c->keeps) {
+            require(size < KEPT_MAX, "a string is too long to keep");
+            *(char *)mempcpy(c->kept, p, size) = 0;
+            c->keeps = false;
+        }
         c->due += (*p == '*' && n > 0 ? n : 0) - 1;
         c->size -= size;
         p += size;
@@ -167,7 +203,9 @@ static bool receive(struct connection *c)
     require(got > 0, "the connection was closed");
     c->size += (size_t)got;
     c->in[c->size] = 0;
-    if (!(c->step->kind == 'h' ? parse_scan(c) : parse_replies(c)))
+    if (!(c->step->kind == 'h'   ? parse_scan(c)
+          : c->step->kind == 'w' ? parse_response(c)
+                                 : parse_replies(c)))
         return false;
     c->step++;
     if (!c->step->kind || (c->step->kind == '?' && !c->nil))
@@ -178,6 +216,11 @@ static bool receive(struct connection *c)
 
 static void read_steps(void)
 {
+    size_t size;
+
+    if (scanf("= 0 %zu%*c", &size) == 1)
+        require(size < KEPT_MAX && fread(first_kept, size, 1, stdin),
+                "the kept string is incomplete or too long");
     for (struct step *s = steps;
          scanf("%c %ld %zu%*c", &s->kind, &s->count, &s->size) == 3; s++)
         require(s < steps + STEPS_MAX && s->size < BYTES_MAX &&
@@ -191,6 +234,7 @@ static void connect_to(struct connection *c, const char *target, int poll)
     c->socket = loopback_connect(target);
     c->seed = mix((uint64_t)(now() * 1e6)) + (uint64_t)c->socket.fd;
     c->step = steps;
+    memcpy(c->kept, first_kept, KEPT_MAX);
     epoll_ctl(poll, EPOLL_CTL_ADD, c->socket.fd,
               &(struct epoll_event){EPOLLIN, {c}});
 }

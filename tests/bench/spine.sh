@@ -9,7 +9,8 @@
 #                             switchover|idle_archive|hit_ratio|instructions|
 #                             bystanders|rest|resume|latency|nodes|versus|
 #                             cloud|cuts|soak|order|ycsb|
-#                             overload|percentiles|peers|flushes|all]
+#                             overload|percentiles|peers|flushes|guards|
+#                             all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -28,6 +29,7 @@
 #   moves      how fast slots go to another group, and what clients feel of it
 #   backup     keys a second into a backup and back, and the p99 beside it
 #   flushes    CPU and compaction bytes of pipelined jobs; not part of all
+#   guards     IDs, tokens and the COAT commands, beside their plain forms
 #   console    the CPU that an open console costs
 #   idle       what idle nodes cost, and reads in the minutes after a bulk load
 #   secure     what TLS, logins and a scrape cost
@@ -67,7 +69,7 @@ figures | operations | data | failover | members | restart | jobs | \
     bystanders | limits | listing | resume | cloud | cuts | hit_ratio | \
     instructions | soak | overload | percentiles | peers | flushes | \
     archive | images | replay | streams | switchover | idle_archive | \
-    console | data_types | transactions | rest | latency | nodes | \
+    console | data_types | transactions | rest | latency | nodes | guards | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
     ;;
@@ -106,7 +108,7 @@ list=("$what")
     list=(figures operations data failover members restart data_types
         large snapshot scale moves backup idle console secure transactions rest
         bystanders limits listing resume latency nodes archive images replay
-        streams switchover idle_archive)
+        streams switchover idle_archive guards)
 for one in "${list[@]}"; do
     PYTHONPATH=$here python3 -B "$here/$one.py" --build "$build" "$@"
 done
