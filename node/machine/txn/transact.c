@@ -471,9 +471,7 @@ static bool run_with_commands(struct pass *x, const struct operation *o,
     if (!reply->status || x->context.stop)
         return true;
     /* Undo all but the fence, which counts whatever comes of it. */
-    deferred_send_all(x);
-    split_finish(x);
-    split_rollback(x);
+    x->context.forget_calls(&x->context);
     scratch_host_undo_script(x->context.scratch);
     if (o->flags & OPERATION_IF_FENCE)
         run_conditions(x, o, &t, &unused, &(struct operation_reply){0});

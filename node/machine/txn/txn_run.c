@@ -221,7 +221,6 @@ static void flush(struct script_context *c)
 
 /* ---- MULTI ---- */
 
-/* The context has stopped, so nothing more is recorded. */
 static void forget_calls(struct script_context *c)
 {
     struct pass *x = CONTAINER_OF(c, struct pass, context);
