@@ -226,7 +226,8 @@ ROUNDS_TEST(commands_and_operations_see_each_other)
     assert_int_equal(reply_of(0).version, result_of(0, 0).version);
     assert_int_not_equal(result_of(0, 0).version, result_of(0, 4).version);
     assert_int_equal(result_of(0, 4).version, result_of(0, 5).version);
-    assert_string_equal(across("get a; lrange b 0 -1; pttl b"), "['50' ['x'] 70]");
+    assert_string_equal(across("get a; lrange b 0 -1; pttl b"),
+                        "['50' ['x'] 70]");
 }
 
 /* Breaks if another transaction's write gets this one's version. */
