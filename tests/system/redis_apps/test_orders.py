@@ -1,5 +1,5 @@
 """test_orders.py - the manual's two order services, together on the same
-orders, while nodes are killed and groups are added."""
+orders, while nodes are killed or paused and groups are added."""
 import concurrent.futures
 import contextlib
 import json
@@ -97,7 +97,7 @@ def no_order_is_lost_doubled_or_shipped_twice():
     """Breaks if an example does not move to another node, if an ID, a lock or
     a fence fails it, or if its mirror misses a change."""
     with Cluster(3, 1) as c, contextlib.ExitStack() as stack:
-        c.set("setting:7", "only the scan finds this")
+        c.set("setting:7", b"only the scan finds this")
         services = [stack.enter_context(service(c, program, first))
                     for first, program in enumerate(PROGRAMS)]
         customers = Customers(c, services)
@@ -106,7 +106,7 @@ def no_order_is_lost_doubled_or_shipped_twice():
         stack.callback(customers.stopping.set)
         for node in c.nodes:
             customers.wait_more(running)
-            with c.without(node, asleep=False):
+            with c.without(node, asleep=node == 2):
                 customers.wait_more(running)
             if node < 3:
                 done = c.cli("group", "add", "1", "--wait", seconds=180)
