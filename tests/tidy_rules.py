@@ -99,7 +99,7 @@ MAY_INCLUDE = {
                             "client/coatcheck.h", "client/json/document.h",
                             "client/lease.h", "client/stream/acquire.h",
                             "client/embedded.h"],
-    "node/front/pool.": ["proto/", "node/", "client/embedded.h"],
+    "node/front/pool.": ["proto/", "rpc/", "node/", "client/embedded.h"],
     "node/front/redis/coat/": [*_FOR_FRONTENDS, "node/front/redis/",
                                "node/front/once_id.h", "client/lease.h",
                                "client/stream/acquire.h"],
@@ -267,11 +267,7 @@ UNTESTED["client/stream/command.c"] = \
 UNTESTED |= {name: "see tests/sim/library/workloads/positions.c"
              for name in ("client/stream/position.c",
                           "node/core/request/read/page_position.c")}
-UNTESTED |= {name: "see tests/system/redis_api/test_redis_changes.py"
-             for name in ("node/front/pool.c",
-                          *(f"node/front/redis/coat/{name}.c" for name in (
-                              "changes", "changes_query", "library",
-                              "mirror_scan")))}
+UNTESTED["node/front/pool.c"] = "see tests/system/http_api/test_http_bursts.py"
 UNTESTED["proto/base/headroom.c"] = \
     "see tests/system/native_api/test_library.py"
 UNTESTED["rpc/net/descriptors.c"] = \

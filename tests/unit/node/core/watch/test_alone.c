@@ -571,3 +571,22 @@ FIXTURE_TEST(unread_parts_free_their_window_in_time)
     crowd_turn();
     assert_int_equal(sent.keys, 1);
 }
+
+/* Would break: a client that waits for the head hears of it only with the next
+ * progress mark. */
+FIXTURE_TEST(a_hurried_watch_hears_at_once_that_it_has_caught_up)
+{
+    const struct watch_request m = {
+        .group = 1, .kind = WATCH_PREFIX, .begin = slice_str("a"),
+        .after = r.watched->recent.through, .slot = WATCH_ANY_SLOT,
+        .progress_ms = WATCH_PROGRESS_MIN_MS};
+    char last[8];
+
+    put("b", slice_str("value"));
+    watch_so(&m);
+    for (unsigned parts = 0; parts < 2; parts++) { /* its start, and the head */
+        assert_int_equal(turn(last), 0);
+        taken();
+    }
+    assert_int_equal(turn(last), -1);
+}
