@@ -46,6 +46,7 @@ add_library(coat_sim_redis OBJECT
   redis/host_sockets.c
   redis/host_uv.c redis/nodes.c redis/reply.c redis/scenario.c
   redis/apps/caches.c redis/apps/conflicts.c redis/apps/generated.c
+  redis/apps/resends.c
   redis/apps/mirrors.c
   redis/apps/flushes.c redis/apps/renames.c redis/apps/triples.c
   redis/apps/listings.c redis/apps/moments.c redis/apps/readers.c

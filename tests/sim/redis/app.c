@@ -133,7 +133,8 @@ static bool is_allowed(const struct app *a, const struct resp *error)
     if (reply_is_outage(error) || reply_starts(error, "OOM") ||
         reply_starts(error, "ERR not executed: a later command"))
         return expects_faults(a);
-    return a->workload->sends_nonsense;
+    /* The workload that sends tokens checks these itself. */
+    return a->workload->sends_nonsense || reply_starts(error, "FENCED");
 }
 
 static void check_errors(const struct app *a, const struct resp *r)

@@ -60,6 +60,7 @@ static const struct rare_trial {
 static const struct rare_trial *rare_trial_of(uint64_t seed)
 {
     static const struct rare_trial listings = {APP_listings, FEATURE_LEVEL};
+    static const struct rare_trial resends = {APP_resends, FEATURE_LEVEL};
     static const struct rare_trial mirrors = {APP_mirrors, FEATURE_LEVEL};
     static const struct rare_trial readers = {APP_readers, FEATURE_LEVEL};
     static const struct rare_trial moments = {APP_moments, FEATURE_LEVEL};
@@ -71,6 +72,8 @@ static const struct rare_trial *rare_trial_of(uint64_t seed)
         return &readers;
     if (seed % 1000 / 20 == 40)
         return &locks;
+    if (seed % 1000 / 20 == 43)
+        return &resends;
     if (seed % 1000 / 20 == 44)
         return &moments;
     if (seed % 1000 / 10 == 90)
@@ -83,7 +86,8 @@ static const struct rare_trial *rare_trial_of(uint64_t seed)
 static void make_rare(struct cluster_options *o)
 {
     o->level = rare_trial_of(o->seed)->level;
-    if (rare_trial_of(o->seed)->workload != APP_listings)
+    if (rare_trial_of(o->seed)->workload != APP_listings &&
+        rare_trial_of(o->seed)->workload != APP_resends)
         o->groups = MAX_OF(o->groups, 2u);
     if (rare_trial_of(o->seed)->workload == APP_triples && !o->entry_bytes)
         o->entry_bytes = 2400; /* so that its padding reaches the slow lane */

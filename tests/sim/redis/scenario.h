@@ -11,7 +11,8 @@
     X(pipelines)                                                               \
     X(registers) X(conflicts) X(scans) X(queues) X(messages) X(caches)         \
         X(sentinels) X(generated) X(flushes) X(renames) X(triples)            \
-            X(listings) X(readers) X(mirrors) X(moments) X(locks)
+            X(listings) X(readers) X(mirrors) X(moments) X(locks)              \
+                X(resends)
 
 enum {
 #define X(name) APP_##name,

@@ -51,6 +51,7 @@ target_link_options(unit_node_front_redis_backpressure PRIVATE
   -Wl,--wrap=conn_set_share)
 coat_unit_tests(
   redis/across redis/commands/admission redis/reread
+  redis/coat/guards redis/coat/write_guard
   doors
   redis/admin/cluster redis/pipeline/redirect
   redis/commands/several redis/admin/share redis/reply/outage
@@ -104,6 +105,8 @@ foreach(t backpressure pubsub_deliveries database admin_cluster across reread
 endforeach()
 target_link_options(unit_node_front_redis_void PRIVATE -Wl,--wrap=authorize_internal)
 get_target_property(answering unit_node_front_redis_across LINK_OPTIONS)
+target_link_options(unit_node_front_redis_coat_guards PRIVATE ${answering}
+  -Wl,--wrap=conn_peer_has_ended)
 target_link_options(unit_node_front_doors PRIVATE ${answering}
   -Wl,--wrap=shard_leader_changes,--wrap=conn_peer_has_ended
   -Wl,--wrap=post_to,--wrap=admin_error,--wrap=detector_suspects_node)

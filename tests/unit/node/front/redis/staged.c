@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "node/front/redis/backpressure.h"
+#include "node/front/redis/coat/guards.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/shell/scripts/scripts.h"
 #include "tests/unit/node/front/redis/client_check.h"
@@ -235,11 +236,15 @@ struct redis_client *staged_client(void)
 bool staged_sends(struct redis_client *c, struct slice bytes)
 {
     struct resp_parser parser = {0};
+    struct redis_args a = {&parser};
+    struct redis_unwrapped unwrapped;
     size_t size;
     bool ran;
 
     assert_int_equal(resp_parse(&parser, bytes, &size), RESP_COMMAND);
-    ran = redis_run(c, &(struct redis_args){&parser, parser.n_args});
+    a.n = parser.n_args;
+    (void)redis_unwrap(c, &a, &unwrapped);
+    ran = redis_run(c, &a);
     resp_parser_release(&parser);
     return ran;
 }
