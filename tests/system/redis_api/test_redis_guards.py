@@ -46,10 +46,13 @@ def in_both_layouts(*checks):
 def scripts(a, b):
     sha = hashlib.sha1(INCR.encode()).hexdigest()
     fails(a.ask(*once("s", "EVALSHA", sha, 1, "n")), "NOSCRIPT")
-    fails(multi(a, once("s"), ("EVALSHA", sha, 1, "n")), "NOSCRIPT")
+    fails(multi(a, once("s"), ("EVALSHA", sha, 1, "n"))[1], "NOSCRIPT")
     same(a.ask(*once("s", "EVAL", INCR, 1, "n")), 1)
     same(b.ask(*once("s", "evalsha", sha.upper(), 1, "n")), 1)
     fails(b.ask(*once("s", "EVAL", INCR, 1, "m")), "REUSED")
+    a.ask("SCRIPT", "FLUSH")
+    same(b.ask(*once("s", "EVALSHA", sha, 1, "n")), 1)
+    same(multi(b, once("s"), ("EVALSHA", sha, 1, "n")), ["OK", 1])
     undeclared = "return redis.call('INCR', 'x') + redis.call('INCR', 'y')"
     for r in a, b:
         same(r.ask(*once("u", "EVAL", undeclared, 0)), 2)

@@ -2,6 +2,7 @@
 #include "node/front/redis/coat/guards.h"
 
 #include "node/front/once_id.h"
+#include "node/script/sha.h"
 #include "proto/call/answer.h"
 #include "proto/call/eval.h"
 #include "proto/call/listing.h"
@@ -21,7 +22,8 @@ bool write_guard_covers(const struct operation *o)
 }
 
 /* Leaves out what differs between copies of a request: a call's seed, and the
- * node's share of a listing. A script's value has its source, not its SHA. */
+ * node's share of a listing. A script counts by its SHA, since a node may have
+ * forgotten its source. */
 void write_guard_sign(struct write_guard *w, const struct operation *o)
 {
     struct reader value = reader_of(o->value);
@@ -32,6 +34,17 @@ void write_guard_sign(struct write_guard *w, const struct operation *o)
         kind &= EVAL_READ_ONLY | EVAL_FUNCTION;
     if (listing_is_step(o))
         eval_word(&value);
+    if (o->op == OP_EVAL && !(kind & EVAL_FUNCTION)) {
+        const struct slice keys = reader_bytes(&value, 8); /* and no grants */
+        const struct slice source = eval_word(&value);
+        char sha[EVAL_SHA_BYTES] = "";
+        if (o->argument & EVAL_UNKNOWN)
+            (void)sha_normalize(source, sha);
+        else
+            sha_of(source, sha);
+        once_describe(&w->once, keys);
+        once_describe(&w->once, slice_of(sha, sizeof sha));
+    }
     put_u64(head + 1, kind);
     put_u64(head + 9, w->token);
     once_describe(&w->once, slice_of(head, sizeof head));

@@ -184,14 +184,10 @@ static void add_keyless(struct redis_multi *m, const struct redis_args *a)
 static void add_step(struct redis_client *c, const struct redis_args *a,
                      const struct operation *o)
 {
-    const bool unknown = o->op == OP_EVAL && o->argument & EVAL_UNKNOWN;
     struct redis_multi *m = c->multi;
     struct write_guard w = {0};
 
-    /* The fingerprint needs the source, and the client will resend with it. */
-    if (unknown)
-        m->unguardable = eval_no_script;
-    if (a->guard && write_guard_covers(o) && !unknown) {
+    if (a->guard && write_guard_covers(o)) {
         write_guard_add(&w, &c->pass, a->guard);
         write_guard_sign(&w, o);
         redis_spread_add(c, &m->spread, a->guard->id);
@@ -329,7 +325,7 @@ const char *redis_multi_guard(struct redis_client *c)
 
     if (!write_guard_is_set(&m->guard) || m->guarded)
         return NULL;
-    if (m->unguardable && !redis_batch_covers(c))
+    if (m->unguardable)
         return m->unguardable;
     if (!m->writes && !m->n_messages)
         return NULL;

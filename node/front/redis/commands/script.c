@@ -124,7 +124,7 @@ bool redis_eval_first(struct redis_client *c, const struct redis_command *what,
 /* ---- EVAL ---- */
 
 /* Builds the operation, and returns an error or NULL. Sets EVAL_UNKNOWN if the
- * source is not cached. */
+ * source is not cached, and leaves the SHA in its place. */
 static const char *operation_of(struct redis *d,
                                 const struct redis_command *what,
                                 const struct redis_args *a, struct operation *o)
@@ -145,7 +145,7 @@ static const char *operation_of(struct redis *d,
     if (is_by_sha(what)) {
         known = sha_normalize(words[1], sha) &&
                 sources_find(sources_of(d), sha, &source);
-        words[1] = buf_slice(&source);
+        words[1] = known ? buf_slice(&source) : words[1];
     } else {
         sources_add(sources_of(d), words[1], sha);
     }
@@ -183,7 +183,9 @@ void redis_eval(struct redis_cmd *cmd, const struct redis_args *a)
     const char *error = operation_of(d, cmd->what, a, &cmd->op);
     struct buf *out;
 
-    if (!error && !(cmd->op.argument & EVAL_UNKNOWN)) {
+    /* An unknown script may have a first reply. */
+    if (!error && (!(cmd->op.argument & EVAL_UNKNOWN) ||
+                   (cmd->guard && found == STATUS_OK))) {
         submit(cmd, redis_answer_script);
         return;
     }
