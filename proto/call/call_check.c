@@ -173,11 +173,23 @@ bool transaction_has_calls(const struct operation *o)
     return false;
 }
 
+/* Returns true if the write's ID may keep a reply that has stored data. */
+static bool keeps_data(const struct operation *o)
+{
+    if (!(o->flags & OPERATION_ONCE))
+        return false;
+    return o->op == OP_CALL
+               ? call_kind_of(o) && call_kind_of(o)->traits & CALL_REVEALS
+               : o->op == OP_TRANSACT || o->flags & OPERATION_PREVIOUS;
+}
+
 bool operation_adds(const struct operation *o)
 {
     struct operation inside;
     struct reader r;
 
+    if (keeps_data(o))
+        return true;
     if (o->op == OP_TRANSACT)
         return transaction_adds(o->value);
     if (o->op != OP_EXEC)

@@ -224,8 +224,8 @@ void split_guards(struct pass *x, struct slice answer)
     struct reader r = reader_of(buf_slice(&x->context.guards.items));
     struct operation item;
 
-    x->adds = false;
     while (!x->context.stop && operation_decode(&r, &item) == STATUS_OK) {
+        x->adds = (uint32_t)item.argument > GUARD_FREE_BYTES;
         exec_expand_item(&item, answer, &x->value);
         split_record(x, &item, 1);
     }

@@ -375,6 +375,12 @@ static unsigned take_part(struct reader *list, unsigned most, struct buf *part)
     return n;
 }
 
+static bool find_written(void *place, uint32_t at, unsigned use)
+{
+    *(uint32_t *)place = at;
+    return !(use & USE_WRITE);
+}
+
 /* Runs the next command of `list`. If it fails, `answer` has its error. */
 static struct operation_reply run_command(struct pass *x, struct reader *list,
                                           struct buf *answer)
@@ -387,11 +393,11 @@ static struct operation_reply run_command(struct pass *x, struct reader *list,
     struct buf room = {0};
     struct call_words w;
     struct operation o;
+    uint32_t written;
 
     if (operation_decode(list, &o) || call_decode(&o, &room, &w))
         assert(!"a command that was not checked");
     script_context_call(c, &w, (uint32_t)rng_next(&c->rng), answer);
-    buf_release(&room);
     r.value = buf_slice(answer);
     struct reader in = reader_of(r.value);
     if (!answer_read(&in, &item) && item.kind == ANSWER_ERROR)
@@ -400,8 +406,9 @@ static struct operation_reply run_command(struct pass *x, struct reader *list,
                                code)
                        ? STATUS_WRONG_TYPE
                        : STATUS_INVALID;
-    else if (x->calls != writes)
-        r.version = split_mark(x, o.key);
+    else if (x->calls != writes && !call_keys(&w, find_written, &written))
+        r.version = split_mark(x, w.words[written]);
+    buf_release(&room);
     return r;
 }
 

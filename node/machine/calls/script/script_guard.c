@@ -167,6 +167,7 @@ void script_guard_end(struct script_context *c, const struct operation *guard,
     if (!once || c->stop || may_pass ||
         !once_keeps(once, reply->status, changed))
         return;
+    c->adds |= answer->size - at > GUARD_FREE_BYTES;
     operation_reply_encode(reply, &head);
     item.value = buf_slice(&head);
     item.argument = (uint64_t)at << 32 | (answer->size - at);

@@ -13,6 +13,9 @@
 #include "node/machine/calls/script/script_context.h"
 #include "proto/op/guard.h"
 
+/* A longer reply counts as added data, which a nearly full disk refuses. */
+enum { GUARD_FREE_BYTES = 256 };
+
 /* Precedes each task. */
 void script_guard_reset(struct script_context *c, const struct operation *task);
 void script_guard_release(struct script_context *c);

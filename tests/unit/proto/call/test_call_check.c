@@ -116,6 +116,11 @@ TEST(pops_and_deletes_add_nothing)
     struct operation o = call("LPOP k");
 
     assert_false(operation_adds(&o));
+    o.flags = OPERATION_ONCE; /* which keeps a copy of the element */
+    assert_true(operation_adds(&o));
+    o = call("DEL k");
+    o.flags = OPERATION_ONCE;
+    assert_false(operation_adds(&o));
     o = call("LPUSH k v");
     assert_true(operation_adds(&o));
     o = list("DEL k; GET k");

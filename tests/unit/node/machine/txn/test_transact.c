@@ -230,6 +230,17 @@ ROUNDS_TEST(commands_and_operations_see_each_other)
                         "['50' ['x'] 70]");
 }
 
+ROUNDS_TEST(a_command_reports_the_version_of_the_key_that_it_wrote)
+{
+    const struct operation v[] = {OP(SET, "a", "1"), command("copy a b"),
+                                  OP(GET, "b", "")};
+
+    add(transaction(NULL, 0, v, ARRAY_LEN(v)));
+    round_run();
+    assert_int_not_equal(result_of(0, 1).version, result_of(0, 0).version);
+    assert_int_equal(result_of(0, 1).version, result_of(0, 2).version);
+}
+
 /* Breaks if another transaction's write gets this one's version. */
 ROUNDS_TEST(only_the_first_transaction_reads_a_version_after_a_command)
 {

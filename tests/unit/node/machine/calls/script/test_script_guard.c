@@ -101,6 +101,7 @@ static void evaluate(void)
     w.run = (struct script_run){
         .clock_ms = MAX_OF(w.one.clock, (uint64_t)NOW), .slow = w.run.slow,
         .bytes_max = ENTRY_BYTES_MAX, .tasks = w.tasks, .n = w.n,
+        .disk_full = w.grant.disk_full,
         .level = w.run.level, .read_only = w.run.read_only,
         .has_locks = w.run.has_locks, .locked = w.run.locked};
     memcpy(w.run.slots, w.one.m.slots, sizeof w.run.slots);
@@ -380,6 +381,14 @@ ONE_TEST(a_record_counts_as_a_key_of_its_slot)
     w.one.m.slots[slot / 8] ^= (uint8_t)(1 << slot % 8);
     assert_int_equal(rig_do(&w.one, NOW, exec)->status, STATUS_CROSS_GROUP);
     SAYS("@x1 0 1; incr a", "!CROSS_GROUP");
+}
+
+BOTH_TEST(a_full_disk_keeps_only_short_replies)
+{
+    SAYS("setrange a 300 x", "[301]");
+    w.grant.disk_full = true;
+    SAYS("@x1 0 1; getex a ex 9", "!DISK_FULL");
+    SAYS("@y1 0 1; del a", "[0 1]");
 }
 
 ONE_TEST(a_standby_refuses_guards)
