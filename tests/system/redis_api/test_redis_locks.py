@@ -52,6 +52,15 @@ def a_redis_lock_is_the_lock_of_the_other_ports():
                r.ask("COAT.UNLOCK", "l", old) == 0, "a former holder")
         expect(h.request("DELETE", f"/v1/locks/l?token={int(new)}").status ==
                204, "HTTP cannot release it")
+        gone = Resp(c.nodes[1].redis_port)
+        gone.ask("PING")
+        c.nodes[1].pause()  # so that the request and its end arrive together
+        gone.send("COAT.LOCK", "left", TTL)
+        gone.close()
+        c.nodes[1].resume()
+        r.ask("SET", "state", "later")
+        expect(is_token(r.ask("COAT.LOCK", "left", TTL, "WAIT", 30000)),
+               "a client that has left keeps the lock")
         r.ask("SELECT", 7)
         expect(r.ask("COAT.UNLOCK", "l", 1) == 0 and is_token(r.ask(*LOCK)) and
                is_token(waiter.ask(*LOCK)), "databases share a lock")

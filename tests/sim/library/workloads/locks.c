@@ -120,9 +120,11 @@ static void on_lost(const struct coat_reply *r UNUSED, void *user)
 
 static void take(struct holder *h)
 {
+    const unsigned patience = app_draw(4) * TTL_MS;
+
     if (coat_lock_acquire(h->program->client, COAT_STR("lock"),
-                          COAT_STR("async"), TTL_MS, app_draw(4) * TTL_MS,
-                          on_locked, on_lost, h, &h->lock))
+                          COAT_STR("async"), TTL_MS, patience, on_locked,
+                          on_lost, h, &h->lock))
         app_fail("the lock of program %u is refused", h->program->number);
 }
 
