@@ -236,7 +236,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(redis_flushes --seed 972 --redis --seeds 7)
   sim_sample(redis_mirrors --seed 784 --redis --seeds 3)
   sim_sample(redis_listings --seed 900 --redis --seeds 3)
-  sim_sample(redis_locks --seed 803 --redis --seeds 9)
+  sim_sample(redis_locks --seed 800 --redis --seeds 11)
   sim_sample(redis_moments --seed 883 --redis --seeds 3)
   sim_sample(library --seed 0 --library --seeds 11) # each workload
   sim_sample(library_more --seed 9 --library --seeds 63) # in CI

@@ -150,6 +150,10 @@ struct course redis_course(uint64_t seed)
     x.storm_ms = (has_faults(seed) ? 4000 : 2000) + below(&rng, 2000);
     if (rare_trial_of(seed)) {
         make_rare(o);
+        if (rare_trial_of(seed)->workload == APP_locks && seed % 6 == 0) {
+            o->moves = o->slots = o->regroups = false; /* to check the order */
+            x.storm_ms = LONG_STORM_MS;
+        }
         if (rare_trial_of(seed)->workload == APP_moments ||
             rare_trial_of(seed)->workload == APP_mirrors)
             front_course_moments(&x, seed % 4);

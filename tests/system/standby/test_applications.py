@@ -61,6 +61,8 @@ def a_standby_answers_like_a_redis_replica():
             ("EVAL", "return redis.call('DEL', KEYS[1])", 1, "k", READONLY),
             ("SCRIPT", "EXISTS", stored, local, [1, 1]),
             ("FUNCTION", "FLUSH", READONLY), ("BLPOP", "q", 0, READONLY),
+            ("COAT.LOCK", "l", 100, "WAIT", 600000, READONLY),
+            ("COAT.UNLOCK", "l", 1, READONLY),
             ("MULTI", "OK"), ("GET", "k", "QUEUED"), ("EXEC", [b"v"]),
             ("MULTI", "OK"), ("DEL", "k", READONLY),
             ("EXEC", "EXECABORT Transaction discarded because of previous "

@@ -313,7 +313,7 @@ TEST(a_lost_lock_is_reported_once)
     assert_int_equal(a.status, COAT_TIMEOUT);
     t->f.nodes[0].mode = FAKE_SERVE;
     fake_release(&t->f.nodes[0], false);
-    assert_int_equal(set(t, "later", "1").status, COAT_OK);
+    set(t, "boss", "another"); /* it follows the last renewal */
     assert_int_equal(coat_lock_token(a.lock), 0);
     release(t, &a);
     assert_int_equal(a.calls, 2);

@@ -24,7 +24,6 @@ static struct locker {
     uint64_t token, until;
     uint64_t sent_at;          /* of the command under way; else 0 */
     uint64_t earliest, latest; /* the bounds of its place in line */
-    uint64_t freed_then;       /* `freed_at` when it last asked */
     bool released;             /* a release with an ID has answered 1 */
 } lockers[APPS];
 
@@ -135,14 +134,12 @@ static void on_released(struct app *a, const struct resp *r,
         k->state = IDLE;
 }
 
-static void ask(struct app *a, struct locker *k)
+static void ask(struct app *a, struct locker *k, bool keeps_place)
 {
     char owner[32] = "";
 
-    /* It may have had its turn while it was away. */
-    if (k->naming == UNNAMED || k->freed_then != freed_at || !is_held())
+    if (!keeps_place)
         k->latest = app_now();
-    k->freed_then = is_held() ? freed_at : UINT64_MAX;
     if (k->naming == BY_OWNER)
         snprintf(owner, sizeof owner, " OWNER o%u", k->request);
     k->state = ASKING;
@@ -155,11 +152,23 @@ static void move(struct cluster *c, struct sim_loop *l UNUSED, void *arg,
                  bool dropped)
 {
     struct app *a = arg;
+    struct locker *k = &lockers[a->index];
     struct sim_node *n = &c->nodes[app_draw(c->o.nodes)];
+    const bool keeps_place = k->naming != UNNAMED && k->sent_at && is_held() &&
+                             k->sent_at + ARRIVAL_MS < app_now();
 
-    if (!dropped && apps.loading && lockers[a->index].state == ASKING &&
-        !cluster_is_out(n) && app_connect(a, n, PORT_ORDINARY))
-        ask(a, &lockers[a->index]);
+    if (!dropped && apps.loading && k->state == ASKING && !cluster_is_out(n) &&
+        app_connect(a, n, PORT_ORDINARY))
+        ask(a, k, keeps_place);
+}
+
+/* A waiter that has just moved may miss this turn, or use it up. */
+static void note_release(void)
+{
+    freed_at = app_now();
+    for (struct locker *x = lockers; x < lockers + APPS; x++)
+        if (x->sent_at + ARRIVAL_MS >= freed_at)
+            x->latest = x->sent_at;
 }
 
 static void step(struct app *a)
@@ -168,20 +177,20 @@ static void step(struct app *a)
 
     if (k->state == IDLE) {
         *k = (struct locker){.state = ASKING, .naming = app_draw(3),
-                             .request = ++requests, .earliest = app_now(),
-                             .freed_then = UINT64_MAX};
-        if (app_draw(2))
-            cluster_later(&apps.trial->c, NULL, app_draw(500), move, a);
+                             .request = ++requests, .earliest = app_now()};
+        if (app_draw(4))
+            cluster_later(&apps.trial->c, NULL, app_draw(1500), move, a);
     }
     if (k->state == ASKING ||
         (k->state == HOLDING && k->naming == BY_ID && !app_draw(4))) {
-        ask(a, k);
+        ask(a, k, false);
     } else if (k->state == HOLDING && app_draw(4)) {
         k->sent_at = app_now();
         app_send(a, on_renewed, 0, "%sCOAT.RENEW lock %" PRIu64 " %u",
                  id_of(k, "keep"), k->token, TTL_MS);
     } else {
-        freed_at = k->state == HOLDING ? app_now() : freed_at;
+        if (k->state == HOLDING)
+            note_release();
         k->state = RELEASING;
         k->until = 0;
         app_send(a, on_released, 0, "%sCOAT.UNLOCK lock %" PRIu64,
