@@ -107,8 +107,8 @@ enum coat_status coat_run_wait(struct coat_session *session,
 
 /* The same, but present a fencing token for each key that the command or script
  * writes. If one of them has seen a higher token, nothing is written, and the
- * status is COAT_FENCED. A read ignores the token. A write ends
- * COAT_WRONG_VERSION until the cluster has been upgraded to 0.6.0. */
+ * status is COAT_FENCED. A read ignores the token. A write is refused until
+ * the cluster has been upgraded to 0.6.0. */
 enum coat_status coat_run_fenced(struct coat_client *client,
                                  const struct coat_bytes *words, size_t n,
                                  uint64_t fence, const struct coat_call *how,
@@ -125,10 +125,10 @@ enum coat_status coat_run_fenced_wait(struct coat_session *session,
  * A command's error undoes the transaction, which ends COAT_WRONG_TYPE or else
  * COAT_INVALID. The reply's `value` is then that error, as an answer.
  *
- * Such a transaction costs as much as one across groups, and ends
- * COAT_WRONG_VERSION until the cluster has been upgraded to 0.6.0. If it writes
- * over 128 KiB, a get or expire of a key that was written before or by an
- * earlier command may end it COAT_TOO_LARGE. */
+ * Such a transaction costs as much as one across groups, and is refused until
+ * the cluster has been upgraded to 0.6.0. If it writes over 128 KiB, it may end
+ * COAT_TOO_LARGE where a native operation, such as a get or expire, reports the
+ * version of a key that was written by or before an earlier command. */
 void coat_transaction_run(struct coat_transaction *t,
                           const struct coat_bytes *words, size_t n);
 
