@@ -129,7 +129,8 @@ def transactions(a, b):
     same(multi(b, once("alone"), ("INCR", "a")), ["OK", 2])
     same(multi(b, once("alone", "INCR", "a"), once("new", "INCR", "a"),
                ("INCR", "a")), [2, 3, 4])
-    for changed, expected in (True, None), (False, ["OK", 5]), (True, ["OK", 5]):
+    done = ["OK", 5]
+    for changed, expected in (True, None), (False, done), (True, done):
         a.ask("WATCH", "c", "absent")
         same(a.ask(*once("alone", "INCR", "a")), 2)  # it keeps the watches
         if changed:
@@ -175,7 +176,7 @@ def pops(a, b):
             for r in a, b:
                 r.send(*once(name, *pop.split()))
             wait_blocked(other, 2)
-            multi(other, fill.format("job1").split(), fill.format("job2").split())
+            multi(other, *(fill.format(x).split() for x in ("job1", "job2")))
             first = a.read()
             expect("job1" in str(first), first)
             same(b.read(), first)
@@ -331,3 +332,30 @@ def command_finds_the_keys_of_a_wrapped_command():
                 expect(row[3] or "movablekeys" in row[2], row)
         expect(isinstance(r.ask("COMMAND", "GETKEYS", "COAT.FENCE", 1), Error),
                "a token is no key")
+
+
+@test
+def the_connection_sees_the_wrapped_command():
+    """Breaks if MONITOR shows a secret, a cache keeps an old value, a muted
+    client gets a reply, or a large value loses its guard."""
+    with Cluster(nodes=1, groups=2) as c:
+        r, monitor = (Resp(c.nodes[1].redis_port) for _ in range(2))
+        same(monitor.ask("MONITOR"), "OK")
+        r.ask("HELLO", 3)
+        fails(r.ask(*once("x", "AUTH", "secret")), "cannot be guarded")
+        r.ask("CLIENT", "TRACKING", "ON")
+        for i, name in enumerate(("{a}", "{b}"), 1):
+            r.ask("GET", "a")
+            same(r.ask(*once(name, "INCR", "a")), i)
+            same(r.read(), [b"invalidate", [b"a"]])
+        while '"INCR" "a"' not in (line := monitor.read()):
+            expect("secret" not in line, line)
+        monitor.close()
+        for name in "{a}large", "{b}large":
+            r.send("CLIENT", "REPLY", "SKIP")
+            r.send(*once(name, "APPEND", name, bytes(1 << 20)))
+            same(r.ask(*once(name, "APPEND", name, bytes(1 << 20))), 1 << 20)
+        for name in "{a}push", "{b}push":
+            for _ in range(2):
+                same(r.ask(*once(name, "RPUSH", "{a}" + name, bytes(2 << 20))),
+                     1)

@@ -33,7 +33,7 @@ def every_command_reads_like_the_primary_or_is_refused():
             e.pipeline([grammar.command() for _ in range(500)])
             wait_caught_up(east, west)
             commands = [grammar.command() for _ in range(400)]
-            for prefix in [], ["EVAL", CALL, 0]:
+            for prefix in [], ["EVAL", CALL, 0], ["COAT.ONCE", "id"]:
                 replies = w.pipeline([prefix + c for c in commands])
                 for c, got in zip(commands, replies):
                     if c[0] in writes:

@@ -45,7 +45,8 @@ static void on_reply(struct app *a, const struct resp *r, unsigned id)
     int64_t result;
 
     if (r && r->type == '-' && !fenced && !reply_is_outage(r) &&
-        !reply_starts(r, "OOM") && !reply_starts(r, "ERR not executed: a later"))
+        !reply_starts(r, "OOM") &&
+        !reply_starts(r, "ERR not executed: a later"))
         app_fail("request %u gets %.*s", id, (int)r->text.size, r->text.data);
     if (!reply_is_ok(r) && !fenced)
         return;
