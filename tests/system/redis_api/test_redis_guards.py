@@ -4,6 +4,7 @@ import re
 
 from cluster import Cluster, expect, wait_until
 from harness import test
+from http_client import API, Http
 from redis_grammar import CONDITIONAL, CONSUMING, NEWER, PATTERNS, Grammar
 from redis_txn.test_redis_batches import syncs
 from redis_txn.test_scripts import fails, same
@@ -214,12 +215,21 @@ def copies_of_a_blocking_pop_take_one_job():
 def a_waiting_copy_finds_the_job_that_another_took():
     """Breaks if the resend waits for a second job, which may never come."""
     with Cluster(nodes=1, groups=2) as c:
-        first, second, r = (Resp(c.nodes[1].redis_port) for _ in range(3))
-        for n, copy in enumerate((first, second), 1):
-            copy.send(*once("id", "BLPOP", "q", 0))
-            wait_blocked(r, n)
-        r.ask("RPUSH", "q", "job")
-        same([first.read(), second.read()], [[b"q", b"job"]] * 2)
+        copy, r = (Resp(c.nodes[1].redis_port, seconds=30) for _ in range(2))
+        copy.send(*once("id", "BLPOP", "q", 0))
+        wait_blocked(r, 1)
+        same(multi(r, ("RPUSH", "q", "job"), once("id", "BLPOP", "q", 0)),
+             [1, [b"q", b"job"]])
+        same(copy.read(), [b"q", b"job"])
+
+
+@test
+def markers_over_http_refuse_what_they_cannot_guard():
+    """Breaks if each copy of the transaction flushes the functions again."""
+    with Cluster(nodes=1, groups=1, options=API) as c, Http(c.nodes[1]) as h:
+        got = h.request("POST", "/redis/multi-exec",
+                        [once("id"), ("INCR", "n"), ("FUNCTION", "FLUSH")])
+        expect("cannot be guarded" in str(got.json()), got.json())
 
 
 # The writes that the grammar lacks, apart from those of the other tests.

@@ -309,7 +309,8 @@ static void on_id_claimed(const struct coat_reply *r, void *job)
 {
     struct keyed_job *k = job;
     struct redis_gateway_options o = {
-        .repeated = embedded_reply_is_repeated(k->client->library)};
+        .repeated = embedded_reply_is_repeated(k->client->library),
+        .claimed = true};
 
     if (k->x && r->status == COAT_CROSS_GROUP) {
         if (k->request.format.kind != UPSTASH_COMMAND) /* under a derived ID */

@@ -116,6 +116,12 @@ static bool is_unrepeatable(const struct redis_client *c,
     return !(what->flags & REDIS_PUBSUB && c->multi && c->multi->published);
 }
 
+bool redis_gateway_needs_no_guard(const struct redis_client *c,
+                                  const struct redis_command *what)
+{
+    return c->over_http && (c->gateway.claimed || !has_effects(what));
+}
+
 const char *redis_gateway_refusal(const struct redis_client *c,
                                   const struct redis_command *what,
                                   const struct redis_args *a)

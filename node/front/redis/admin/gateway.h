@@ -31,6 +31,7 @@ struct redis_gateway_options {
     /* For requests with an idempotency key. */
     struct session session; /* of the only write (http/claim.h), or zero */
     bool repeated;          /* an earlier request had the same key */
+    bool claimed;           /* `repeated` covers what no guard does */
 };
 
 /* How a request runs under a claim's session (http/claim.h). Duplicates are
@@ -56,6 +57,10 @@ enum status redis_gateway_connect(struct loop *l,
                                   struct slice keyspace,
                                   struct redis_gateway_options o,
                                   struct stream **out);
+
+/* Returns true if the command may run beside a guarded transaction's write. */
+bool redis_gateway_needs_no_guard(const struct redis_client *c,
+                                  const struct redis_command *what);
 
 /* Returns a static error if the command is not allowed over HTTP, else NULL. */
 const char *redis_gateway_refusal(const struct redis_client *c,

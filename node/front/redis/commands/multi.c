@@ -295,9 +295,9 @@ static const char *add_marker(struct redis_client *c,
     struct redis_guard g;
     uint32_t at;
 
-    /* Commands that concern only the connection may run again. The HTTP gateway
-     * decides for itself. */
-    if (redis_guarding_of(what) == GUARDING_NEVER && !c->over_http &&
+    /* Commands that concern only the connection may run again. */
+    if (redis_guarding_of(what) == GUARDING_NEVER &&
+        !redis_gateway_needs_no_guard(c, what) &&
         !(what->now && what->need == NEED_LOGIN &&
           !(what->flags & REDIS_PUBSUB)))
         m->unguardable = "ERR not executed: a command of this transaction "
