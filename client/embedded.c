@@ -40,21 +40,6 @@ enum coat_status embedded_submit(struct coat_client *c,
     return operate_submit(c, o, how, on_reply, user);
 }
 
-enum coat_status embedded_claim(struct coat_client *c, const struct once *once,
-                                uint8_t flags, uint64_t version,
-                                unsigned timeout, coat_on_reply *on_reply,
-                                void *user)
-{
-    const struct operation o = {.op = OP_DELETE, .key = once_name(once),
-                                .flags = version ? OPERATION_IF_VERSION : 0,
-                                .if_version = version};
-
-    c->once = *once;
-    c->once.flags = ONCE_CLAIM | flags;
-    return operate_submit(c, &o, &(struct coat_call){.timeout = timeout},
-                          on_reply, user);
-}
-
 /* A node refuses at once for a group without a leader. */
 static bool lacks_leader(const struct request *r, instant now)
 {

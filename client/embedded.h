@@ -40,10 +40,12 @@ enum coat_status embedded_claim(struct coat_client *c, const struct once *once,
 bool embedded_reply_is_repeated(const struct coat_client *c);
 
 /* Like coat_delete_range(). Each delete presents `fence`, unless that is 0.
- * `*out` is valid until `on_count` is called. */
+ * With `done`, it ends early once that record has a version (embedded_claim()).
+ * It borrows `done`, and `*out` is valid, until `on_count` is called. */
 enum coat_status embedded_delete_range(struct coat_client *client,
                                        const struct coat_scan_options *options,
                                        bool dry_run, uint64_t fence,
+                                       const struct once *done,
                                        coat_on_count *on_count, void *user,
                                        struct deleting **out);
 /* Starts no further deletes. `on_count` is called once none is under way, which

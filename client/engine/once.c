@@ -2,9 +2,25 @@
 #include "client/engine/once.h"
 
 #include "client/embedded.h"
+#include "client/operate.h"
 #include "proto/slot.h"
 
-/* These two are here, because the public library's locks refer to them. */
+/* These are not in embedded.c, because the public library refers to them. */
+enum coat_status embedded_claim(struct coat_client *c, const struct once *once,
+                                uint8_t flags, uint64_t version,
+                                unsigned timeout, coat_on_reply *on_reply,
+                                void *user)
+{
+    const struct operation o = {.op = OP_DELETE, .key = once_name(once),
+                                .flags = version ? OPERATION_IF_VERSION : 0,
+                                .if_version = version};
+
+    c->once = *once;
+    c->once.flags = ONCE_CLAIM | flags;
+    return operate_submit(c, &o, &(struct coat_call){.timeout = timeout},
+                          on_reply, user);
+}
+
 void embedded_client_once(struct coat_client *c, const struct once *once)
 {
     c->once = once ? *once : (struct once){0};

@@ -89,6 +89,10 @@ struct deleting {
     struct coat_scan *scan; /* NULL: it has ended */
     bool dry_run;
     struct coat_write with;
+    const struct once *done;
+    struct buf batch; /* with `done`: keys that wait for a look at it */
+    unsigned batched;
+    bool looking;
     unsigned under_way;
     struct buf held;        /* a key that found no room */
     uint64_t count;
@@ -117,6 +121,7 @@ static void end_if_done(struct deleting *d)
     if (d->on_count)
         d->on_count(d->status, d->count, d->detail, d->user);
     buf_release(&d->held);
+    buf_release(&d->batch);
     free(d);
 }
 
@@ -137,7 +142,8 @@ static void on_deleted(const struct coat_reply *reply, void *user)
         delete_one(d, buf_slice(&key));
         buf_release(&key);
     }
-    if (d->scan && !d->held.size && d->under_way < DELETES_MAX / 2)
+    if (d->scan && !d->held.size && !d->looking &&
+        d->under_way < DELETES_MAX / 2)
         coat_scan_resume(d->scan);
     end_if_done(d);
 }
@@ -148,7 +154,7 @@ static void delete_one(struct deleting *d, struct slice key)
         coat_delete_with(d->client, COAT_BYTES(key.data, key.size), &d->with,
                          NULL, on_deleted, d);
 
-    if (rv == COAT_BUSY && d->under_way) {
+    if (rv == COAT_BUSY && d->under_way && !d->done) {
         buf_append(&d->held, key.data, key.size);
         coat_scan_pause(d->scan);
         return;
@@ -157,7 +163,42 @@ static void delete_one(struct deleting *d, struct slice key)
         go_wrong(d, rv, coat_status_text(rv));
         return;
     }
-    if (++d->under_way >= DELETES_MAX)
+    if (++d->under_way >= DELETES_MAX && d->scan)
+        coat_scan_pause(d->scan);
+}
+
+static void on_looked(const struct coat_reply *reply, void *user)
+{
+    struct deleting *d = user;
+    struct reader keys = reader_of(buf_slice(&d->batch));
+
+    d->under_way--;
+    d->looking = false;
+    if (reply->status != COAT_CROSS_GROUP)
+        go_wrong(d, reply->status, reply->detail);
+    else if (reply->version)
+        go_wrong(d, COAT_OK, ""); /* another copy has finished */
+    while (reader_left(&keys) && !d->status && !reply->version)
+        delete_one(d, reader_bytes(&keys, reader_u32(&keys)));
+    buf_clear(&d->batch);
+    d->batched = 0;
+    end_if_done(d);
+}
+
+/* If the record is still missing, the batch's keys were there before any copy
+ * finished. */
+static void look(struct deleting *d)
+{
+    const enum coat_status rv = embedded_claim(
+        d->client, d->done, ONCE_IF_CHANGED, 0, 0, on_looked, d);
+
+    if (rv) {
+        go_wrong(d, rv, coat_status_text(rv));
+        return;
+    }
+    d->under_way++;
+    d->looking = true;
+    if (d->scan)
         coat_scan_pause(d->scan);
 }
 
@@ -165,10 +206,16 @@ static void on_entry_to_delete(const struct coat_entry *entry, void *user)
 {
     struct deleting *d = user;
 
-    if (d->dry_run)
+    if (d->dry_run) {
         d->count++;
-    else
+    } else if (d->done) {
+        buf_u32(&d->batch, (uint32_t)entry->key.size);
+        buf_append(&d->batch, entry->key.data, entry->key.size);
+        if (++d->batched == DELETES_MAX / 2)
+            look(d);
+    } else {
         delete_one(d, slice_of(entry->key.data, entry->key.size));
+    }
     if (!d->scan)
         end_if_done(d); /* it went wrong at once */
 }
@@ -180,12 +227,15 @@ static void on_scanned(enum coat_status status, const char *detail, void *user)
     d->scan = NULL;
     if (status)
         go_wrong(d, status, detail);
+    else if (d->batched && !d->looking)
+        look(d);
     end_if_done(d);
 }
 
 enum coat_status embedded_delete_range(struct coat_client *client,
                                        const struct coat_scan_options *options,
                                        bool dry_run, uint64_t fence,
+                                       const struct once *done,
                                        coat_on_count *on_count, void *user,
                                        struct deleting **out)
 {
@@ -211,6 +261,7 @@ enum coat_status embedded_delete_range(struct coat_client *client,
     }
     d->client = client;
     d->dry_run = dry_run;
+    d->done = done;
     d->with = (struct coat_write){.flags = fence ? COAT_IF_FENCE : 0,
                                   .fence = fence};
     d->on_count = on_count;
@@ -235,8 +286,8 @@ enum coat_status coat_delete_range(struct coat_client *client,
 {
     struct deleting *d;
 
-    return embedded_delete_range(client, options, dry_run, 0, on_count, user,
-                                 &d);
+    return embedded_delete_range(client, options, dry_run, 0, NULL, on_count,
+                                 user, &d);
 }
 
 /* ---- waiting ---- */

@@ -146,6 +146,9 @@ def every_write_can_be_fenced():
         for token, command in (0, ["INCR", "a"]), (1, ["FLUSHALL"]):
             expect(fenced(token, "POST", "/redis", command).status == 400,
                    command)
+        got = h.request("POST", "/redis/multi-exec", [
+            ["COAT.ONCE", "id"], ["INCR", "a"], ["FUNCTION", "FLUSH"]])
+        expect(b"cannot be guarded" in got.body, got)
         expect(data(h) == before, "a refused request has written")
 
 
@@ -170,6 +173,20 @@ def an_interrupted_range_delete_continues():
         for i, key in enumerate("abcabc"):
             got = send(node, key, "POST", "/v1/kv/r?incr=1", auth=ann)
             expect(got[1] == b"%d" % (i % 3 + 1), got)
+
+
+@test(ci=True)
+def a_range_delete_of_many_keys_is_counted_once():
+    """Breaks if a batch of keys is lost while the record is looked at."""
+    with Cluster(nodes=1, groups=2, options=API) as c, \
+            closing(Resp(c.nodes[1].redis_port)) as r:
+        for count in 256, 1100:
+            r.ask("MSET", *(x for i in range(count) for x in (f"r{i}", 1)))
+            for left in 0, 1:
+                got = send(c.nodes[1], count, "DELETE", "/v1/kv?prefix=r")
+                expect(got[1] == b'{"deleted":%d}\n' % count and
+                       r.ask("DBSIZE") == left, got)
+                r.ask("SET", "r0", 1)
 
 
 @test

@@ -159,7 +159,8 @@ static void delete_keys(struct range_request *d)
     o.timeout = (unsigned)q->number[KV_TIMEOUT_MS];
     o.page_bytes = PAGE_BYTES;
     st = embedded_delete_range(d->client->library, &o, d->dry_run,
-                               (uint64_t)q->number[KV_FENCE], on_end, d,
+                               (uint64_t)q->number[KV_FENCE],
+                               d->once.name[0] ? &d->once : NULL, on_end, d,
                                &d->deleting);
     if (st)
         finish(d, st, coat_client_refusal(d->client->library));

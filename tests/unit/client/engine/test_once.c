@@ -20,7 +20,8 @@ static struct fake_node *holder(void)
 static struct operate_request answer(enum status status, bool repeated)
 {
     const struct operation_reply reply = {
-        .status = status, .repeated = repeated, .clock = FAKE_CLOCK};
+        .status = status, .repeated = repeated, .version = repeated,
+        .clock = FAKE_CLOCK};
     struct operate_request m;
     struct buf bytes = {0};
     struct fake_held *h;
@@ -130,4 +131,34 @@ DRIVEN_TEST(a_slow_claim_leaves_the_write_less_time)
     must_be_claim(answer(STATUS_CROSS_GROUP, false));
     assert_in_range(answer(STATUS_OK, false).session.not_after, FAKE_CLOCK,
                     FAKE_CLOCK + ONCE_ATTEMPT_MS - 20000 + 10);
+}
+
+static void on_count(enum coat_status status, uint64_t count,
+                     const char *detail UNUSED, void *user UNUSED)
+{
+    a = (struct answer){.done = true, .status = status, .size = count};
+}
+
+/* Breaks if a slow copy deletes keys that were written after another ended. */
+DRIVEN_TEST(a_range_delete_stops_once_another_copy_has_finished)
+{
+    struct deleting *d;
+
+    id = (struct once){0};
+    a = (struct answer){0};
+    once_place(&id, 0);
+    fake_put(&t->f, "k", "new");
+    assert_int_equal(
+        embedded_delete_range(t->c, NULL, false, 0, &id, on_count, NULL, &d),
+        COAT_OK);
+    while (!t->c->order.count) { /* until the scan has ended */
+        uv_run(&t->loop, UV_RUN_NOWAIT);
+        assert_int_equal(coat_loop_process(loop), COAT_OK);
+        clock_ms++;
+    }
+    for (unsigned i = 0; i < t->f.n_nodes; i++)
+        t->f.nodes[i].mode = FAKE_HOLD;
+    assert_true(slice_equal(answer(STATUS_CROSS_GROUP, true).operation.key,
+                            once_name(&id)));
+    assert_true(a.done && !a.status && !a.size && !holder());
 }
