@@ -31,6 +31,7 @@ struct acquisition {
     bool queued;    /* a leader may have our wait */
     bool arrived;   /* with an ID: `since` is that of its first copy */
     bool must_wait; /* the last attempt found the lock held */
+    bool is_last;   /* with an ID: the attempt records even a refusal */
 
     struct request *request; /* outstanding, or NULL; not a long poll */
     uint64_t poll;           /* the outstanding long poll, or 0 */
@@ -202,6 +203,8 @@ static void on_attempt(const struct coat_reply *reply, void *user)
     } else if (not_ours) {
         a->token = a->late = 0;
         on_held(a, reply);
+        if (repeated || a->is_last)
+            stop(a);
     } else if (st) {
         a->unknown |= !a->token && coat_status_retry(st) == COAT_RETRY_UNSAFE;
         fail(a, st, reply->detail);
@@ -337,6 +340,8 @@ static void send_request(struct acquisition *a)
         o.expire = a->q.ttl;
     } else if (c->routes.map) {
         o = set_of(a);
+        a->is_last = has_id(a) && lease_now() >= a->ends;
+        a->q.id.flags = a->is_last ? 0 : ONCE_IF_CHANGED;
     } else {
         o.op = OP_GET;
         o.flags = OPERATION_META;
@@ -365,6 +370,14 @@ static void send_next(struct acquisition *a)
         send_poll(a);
 }
 
+/* Makes way for a last attempt, whose refusal all copies will get too. */
+static void end_wait(struct acquisition *a)
+{
+    flow_end(a->flow.client, a->poll);
+    a->poll = a->again = 0;
+    a->must_wait = false;
+}
+
 /* Takes the next step that is due. May free `a`. */
 static void advance(struct acquisition *a)
 {
@@ -386,7 +399,10 @@ static void advance(struct acquisition *a)
              c->closing ? "" : c->trouble);
         stop(a);
     } else if (a->status && now >= a->ends && !decides) {
-        stop(a);
+        if (has_id(a) && a->status == COAT_NOT_MET && !a->stopping)
+            end_wait(a);
+        else
+            stop(a);
     }
     if (a->stopping && a->request && !decides && !c->closing) {
         engine_finish(c, a->request,
@@ -453,7 +469,6 @@ static void identify(struct acquisition *a)
         return;
     put_u64(numbers, a->q.ttl);
     put_u64(numbers + 8, a->q.token);
-    id->flags = a->q.token ? 0 : ONCE_IF_CHANGED;
     memset(id->fingerprint, 0, sizeof id->fingerprint);
     once_describe(id, slice_str("lock"));
     once_describe(id, slice_of(numbers, sizeof numbers));
