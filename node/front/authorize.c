@@ -164,6 +164,7 @@ static void take_login(struct login_context *p,
     memcpy(p->token, from->token, sizeof p->token);
     p->unchecked = from->unchecked;
     p->inherited = true;
+    p->rules_applied = from->rules_applied;
     p->who = holder_of(p);
 }
 
@@ -448,7 +449,8 @@ static enum status check(struct login_context *p, const struct request *q,
 
     /* The Redis frontend applies the command rules itself: its operations need
      * not resemble the command that the client sent. */
-    if (h && h->denied && q->from.conn % FRONTENDS_MAX != FRONTEND_REDIS) {
+    if (h && h->denied && !p->rules_applied &&
+        q->from.conn % FRONTENDS_MAX != FRONTEND_REDIS) {
         const char *name = denials_operation(h, &q->operation);
         if (name)
             return authorize_deny(

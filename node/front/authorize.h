@@ -67,6 +67,7 @@ struct login_context {
     struct limiter *limiter;  /* NULL unless the user has limits */
     struct conn *conn;
     bool inherited; /* see login_context_inherit() */
+    bool rules_applied; /* to its requests, by the Redis frontend; inherited */
     bool stranger;
     struct authorizer *guard;
     const struct login_context_events *events; /* NULL in a copy */

@@ -121,7 +121,8 @@ void pool_tick(struct pool *pool)
         if (c->patient && c->users && !instant_reached(now, until))
             embedded_client_extend(c->library, instant_since(until, now),
                                    advances);
-        if (is_unused(c) && (++c->idle_ticks > IDLE_TICKS || !c->login.who))
+        if (is_unused(c) &&
+            (++c->idle_ticks > IDLE_TICKS || !c->login.who || pool->stopping))
             discard(c);
     }
 }

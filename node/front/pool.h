@@ -44,6 +44,7 @@ struct pool {
     struct loop *l;
     TAILQ_HEAD(kv_clients, kv_client) clients; /* most recently used first */
     unsigned count;
+    bool stopping;    /* keep no unused client */
     instant progress; /* when a request that had to wait was last served */
     instant served[GROUP_COUNT_MAX]; /* the same, by group ID modulo that */
 };

@@ -1,6 +1,8 @@
 """test_redis_locks.py - COAT.LOCK, and waiters that return on either port."""
+import base64
 import json
 import select
+import uuid
 
 from cluster import Cluster, expect, wait_until
 from harness import test
@@ -117,6 +119,39 @@ def a_request_with_an_id_takes_its_lock_once():
         expect(got == [409, 422, 204, 204, 204, 204, 412, 412], got)
 
 
+@test
+def a_request_with_an_id_that_gave_up_never_takes_the_lock():
+    """Breaks if one copy gets null, and another then takes the lock, which
+    nobody would release."""
+    with Cluster(nodes=1, groups=2, options=API) as c:
+        r, copy = (Resp(c.nodes[1].redis_port) for _ in range(2))
+        for tag, wait in ("{l}", 0), ("{a}", 20), ("{b}", 20):
+            request = ("COAT.ONCE", tag, *LOCK, "WAIT")
+            token = r.ask(*LOCK, "WAIT", TTL)
+            copy.send(*request, TTL)
+            wait_until(lambda: blocked(r) == 1, 30, "a copy waits")
+            expect(r.ask(*request, wait) is None, "the lock is free")
+            expect(r.ask("COAT.UNLOCK", "l", token) == 1, "the lock was lost")
+            got = [copy.read(), r.ask(*request, TTL), r.ask("EXISTS", "l")]
+            expect(got == [None, None, 0], got)
+
+
+@test
+def a_node_stops_while_clients_wait_for_locks_and_changes():
+    """Breaks if the library's clients keep the node from stopping."""
+    with Cluster(nodes=1, groups=2) as c:
+        r, *waiters = (Resp(c.nodes[1].redis_port) for _ in range(4))
+        r.ask(*LOCK)
+        waiters[0].send(*LOCK, "WAIT", TTL)
+        waiters[1].send("COAT.ONCE", "id", *LOCK, "WAIT", TTL)
+        waiters[2].send("COAT.CHANGES", "k", "$", "BLOCK", 0)
+        wait_until(lambda: blocked(r) == 3, 30, "all wait")
+        r.ask("COAT.CHANGES", "k", "$")  # keeps its watch
+        expect(c.nodes[1].stop() == 0 and
+               "clients_not_answered" not in c.nodes[1].said(),
+               c.nodes[1].said()[-500:])
+
+
 class Waiter:
     """Asks for the lock over HTTP or the Redis port, by its ID or owner."""
 
@@ -141,7 +176,7 @@ class Waiter:
             self.socket = self.client.socket
         # Nothing shows a place, so let a later wait go through the same steps.
         r = Resp(node.redis_port)
-        expect(r.ask("COAT.ONCE", f"pause {id(self.client)}", *LOCK, "WAIT",
+        expect(r.ask("COAT.ONCE", uuid.uuid4().hex, *LOCK, "WAIT",
                      300) is None, "the lock is free")
         r.close()
 
@@ -205,3 +240,41 @@ def a_redis_lock_needs_rights_on_its_key():
         for words in (("COAT.LOCK", "x", TTL), ("COAT.RENEW", "x", 1, TTL),
                       ("COAT.UNLOCK", "x", 1)):
             expect(is_error(r.ask(*words), "NOPERM"), words)
+
+
+@test(plain="it makes its own users")
+def only_the_rule_of_the_command_itself_applies():
+    """Breaks if a COAT command needs the rules of its native operations, if
+    HTTP no longer does, or if a wait outlasts its rule."""
+    with Cluster(nodes=1, groups=1, options=API) as c, Http(c.nodes[1]) as h:
+        admin, r = (Resp(c.nodes[1].redis_port) for _ in range(2))
+
+        def allow(user, *rules):
+            said = admin.ask("ACL", "SETUSER", user, *rules)
+            expect(said == "OK", said)
+
+        allow("root", "on", ">a-long-secret", "~*", "&*", "+@all")
+        admin.ask("AUTH", "root", "a-long-secret")
+        allow("anna", "on", ">a-long-secret", "~l*", "-@all", "+coat.lock",
+              "+coat.renew", "+coat.unlock", "+coat.scan", "+coat.changes")
+        r.ask("AUTH", "anna", "a-long-secret")
+        token = r.ask(*LOCK)
+        expect(is_token(token), token)
+        _, position, entries = r.ask("COAT.SCAN", "l")
+        expect(len(entries) == 1 and r.ask("COAT.RENEW", "l", token, TTL) == 1
+               and r.ask("COAT.UNLOCK", "l", token) == 1, entries)
+        expect(r.ask("COAT.CHANGES", "l", position)[1], "no changes")
+        for words in ("GET", "l"), ("COAT.LOCK", "x", TTL), ("COAT.SCAN", "x"):
+            expect(is_error(r.ask(*words), "NOPERM"), words)
+        login = {"Authorization":
+                 "Basic " + base64.b64encode(b"anna:a-long-secret").decode()}
+        for request in ("POST", URL), ("GET", "/v1/kv?prefix=l"):
+            expect(h.request(*request, None, login).status == 403, request)
+        admin.ask(*LOCK)
+        for rule, words in (("-coat.lock", (*LOCK, "WAIT", TTL)),
+                            ("-@read", ("COAT.CHANGES", "l", "$", "BLOCK", 0))):
+            r.send(*words)
+            wait_until(lambda: blocked(admin) == 1, 30, "it waits")
+            allow("anna", rule)
+            expect(is_error(r.read(), "NOPERM"), rule)
+        expect(is_error(r.ask("COAT.SCAN", "l"), "NOPERM"), "-@read")

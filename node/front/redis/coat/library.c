@@ -13,6 +13,7 @@ struct kv_client *redis_library(struct redis_cmd *cmd, bool streams)
                              .keyspace = streams ? "" : name,
                              .patient = true,
                              .users_max = POOL_REQUESTS_MAX / 2 / each + 1};
+    struct kv_client *c;
 
     if (cmd->database)
         redis_keyspace_in(d->l, cmd->database, name);
@@ -20,7 +21,9 @@ struct kv_client *redis_library(struct redis_cmd *cmd, bool streams)
         d->pool = xmalloc(sizeof *d->pool);
         pool_init(d->pool, d->l);
     }
-    return pool_acquire(d->pool, pool_find(d->pool, &need), &need);
+    c = pool_acquire(d->pool, pool_find(d->pool, &need), &need);
+    c->login.rules_applied = true; /* it connects with its first request */
+    return c;
 }
 
 void redis_library_fail(struct redis_cmd *cmd, enum coat_status st,
@@ -41,6 +44,9 @@ void redis_library_fail(struct redis_cmd *cmd, enum coat_status st,
 
 void redis_library_tick(struct redis *d)
 {
-    if (d->pool)
-        pool_tick(d->pool);
+    if (!d->pool)
+        return;
+    /* A node that stops would await the long polls that locks have left. */
+    d->pool->stopping = d->stopping.ms;
+    pool_tick(d->pool);
 }
