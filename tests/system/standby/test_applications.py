@@ -63,6 +63,10 @@ def a_standby_answers_like_a_redis_replica():
             ("FUNCTION", "FLUSH", READONLY), ("BLPOP", "q", 0, READONLY),
             ("COAT.LOCK", "l", 100, "WAIT", 600000, READONLY),
             ("COAT.UNLOCK", "l", 1, READONLY),
+            ("COAT.RENEW", "l", 1, 100, READONLY),
+            ("COAT.ONCE", "id", "SET", "k", "x", READONLY),
+            ("COAT.FENCE", 1, "SET", "k", "x", READONLY),
+            ("COAT.ONCE", "id", "GET", "k", b"v"),
             ("MULTI", "OK"), ("GET", "k", "QUEUED"), ("EXEC", [b"v"]),
             ("MULTI", "OK"), ("DEL", "k", READONLY),
             ("EXEC", "EXECABORT Transaction discarded because of previous "
@@ -70,6 +74,9 @@ def a_standby_answers_like_a_redis_replica():
             ("PUBLISH", "news", "x", 1), ("PFCOUNT", "none", 0),
             ("SELECT", 3, "OK"), ("GET", "k", None), ("FLUSHDB", READONLY),
             ("SET", "k", "x", READONLY), ("SELECT", 0, "OK"))
+        for words in ("COAT.SCAN", "k"), ("COAT.CHANGES", "k", "$", "BLOCK", 0):
+            said = w.ask(*words)
+            expect(said == READONLY or "standby" in said, (words, said))
         expect("compiling" in w.ask("SCRIPT", "LOAD", "return ("), "bad Lua")
         expect(w.ask("ROLE")[0] == b"slave", "ROLE")
         expect(b"role:slave" in w.ask("INFO", "replication"), "INFO")

@@ -5,6 +5,7 @@ from harness import test
 from history.agents import ask
 from http_api.test_http_idempotency import INCREMENTS, insist, send
 from http_client import API
+from resp import Resp
 from upgrades.test_mixed_releases import SEVENTH, build_release, change
 
 WRITES = {**INCREMENTS, "flush": ("POST", "/redis/db/1", ["FLUSHDB"]),
@@ -46,6 +47,16 @@ def a_key_from_before_the_upgrade_does_not_run_again():
                         ("POST", "/redis?fence=1", ["INCR", "kv"])):
             got = send(c.nodes[2], "early", *request)
             expect(got[0] == 400 and b"upgrade" in got[1], got)
+        r = Resp(c.nodes[2].redis_port)
+        for words in (("COAT.ONCE", "id", "INCR", "kv"), ("COAT.SCAN", "k"),
+                      ("COAT.FENCE", 1, "INCR", "kv"),
+                      ("COAT.CHANGES", "k", "$")):
+            said = r.ask(*words)
+            expect("upgrade" in said, (words, said))
+        token = r.ask("COAT.LOCK", "l", 900000)
+        expect(r.ask("COAT.LOCK", "l", 900000, "WAIT", 20) is None and
+               r.ask("COAT.RENEW", "l", token, 900000) == 1 and
+               r.ask("COAT.UNLOCK", "l", token) == 1, token)
         change(c, 1, "coatcheckd")
         ask(c, "upgrade")
         used |= first_use(c.nodes[1], "new")
