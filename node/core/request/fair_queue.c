@@ -105,6 +105,8 @@ static uint64_t kind_id(const struct operation *o)
     return id ? id : step_id(o);
 }
 
+/* A new kind inherits the debt of the idle one that it replaces. Otherwise a
+ * stream of new kinds would always go first. */
 static struct fair_kind *kind_of(struct fair_queue *q, uint64_t id)
 {
     struct fair_kind *k = NULL;
@@ -112,14 +114,15 @@ static struct fair_kind *kind_of(struct fair_queue *q, uint64_t id)
     for (unsigned i = 0; i < q->n_kinds; i++) {
         if (q->kinds[i].id == id)
             return &q->kinds[i];
-        if (!q->kinds[i].items && TAILQ_EMPTY(&q->kinds[i].round))
+        if (!q->kinds[i].items && TAILQ_EMPTY(&q->kinds[i].round) &&
+            (!k || q->kinds[i].spent_us < k->spent_us))
             k = &q->kinds[i];
     }
     if (q->n_kinds < KINDS)
         k = &q->kinds[q->n_kinds++];
     if (!k)
         return &q->kinds[id % KINDS];
-    *k = (struct fair_kind){.id = id};
+    *k = (struct fair_kind){.id = id, .spent_us = k->spent_us};
     TAILQ_INIT(&k->round);
     TAILQ_INIT(&k->newest);
     return k;
@@ -314,6 +317,11 @@ bool fair_queue_take(struct fair_queue *q, struct fair_item *x)
     if ((f->next = TAILQ_NEXT(x, link)))
         STAILQ_INSERT_TAIL(&f->next->kind->again, f, again);
     return (q->batch_us += us) >= FAIR_QUEUE_BATCH_US;
+}
+
+bool fair_queue_is_ahead(const struct fair_item *a, const struct fair_item *b)
+{
+    return a->flow->joined < b->flow->joined;
 }
 
 void fair_queue_promote(struct fair_queue *q, const struct fair_item *x)

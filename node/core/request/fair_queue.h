@@ -59,7 +59,9 @@ struct fair_item *fair_queue_next(struct fair_queue *q);
 /* Counts `x` toward the batch. Returns true if that is now full. */
 bool fair_queue_take(struct fair_queue *q, struct fair_item *x);
 
-/* Call if `x` had its turn, but may be able to run only first in a batch. The
+/* Returns true if the sender of `a` joined the line before that of `b`. */
+bool fair_queue_is_ahead(const struct fair_item *a, const struct fair_item *b);
+/* Call if `x` is overdue, or may be able to run only first in a batch. The
  * oldest such request begins the next pass, unless one has begun this pass. */
 void fair_queue_promote(struct fair_queue *q, const struct fair_item *x);
 /* Call after each run of `x`, even one that is discarded. It pays at least its

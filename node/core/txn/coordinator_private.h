@@ -246,6 +246,7 @@ struct txn_lanes {
     struct fair_queue *turns;
     bool has_slow;       /* the quick lane has met a transaction of the other */
     uintptr_t slow_kind; /* the fair_kind of the latest slow round */
+    bool was_by_age;     /* it was given by age, not by kind */
     instant next_sweep;
     instant ends;        /* when to exit, once deposed; else 0 */
     duration last_round; /* duration of the previous transaction round */

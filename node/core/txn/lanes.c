@@ -14,6 +14,8 @@
 #include "node/core/request/script/script_queue.h"
 #include "node/core/txn/progress.h"
 
+enum { OVERDUE_MS = 500 };
+
 enum txn_lane lanes_choose(const struct shard *s, const struct txn *x)
 {
     return x->slow || x->outgrown || x->request.bytes > s->o.entry_bytes_max
@@ -44,15 +46,38 @@ static bool must_wait(struct shard *s, const struct txn_lanes *lanes,
     return true;
 }
 
+/* If rounds hold few transactions, a costly or crowded kind has its turn only
+ * after seconds. So while a lane's oldest transaction is overdue, the first in
+ * line begins every other round, whatever its kind. */
+static bool is_overdue(const struct shard *s, instant oldest)
+{
+    return instant_since(s->now, oldest).ms >= OVERDUE_MS;
+}
+
+static void promote_overdue(const struct shard *s, const struct txn_lanes *l)
+{
+    const struct txn *x = TAILQ_FIRST(&l->queue);
+
+    while (x && lanes_choose(s, x) != TXN_LANE_QUICK)
+        x = TAILQ_NEXT(x, in_queue);
+    if (!x || !is_overdue(s, x->queued))
+        return;
+    for (; x; x = TAILQ_NEXT(x, in_queue))
+        if (lanes_choose(s, x) == TXN_LANE_QUICK)
+            fair_queue_promote(l->turns, &x->turn);
+}
+
 void lanes_begin(const struct shard *s, const struct coordinator *c)
 {
     const struct txn_lanes *l = c->lanes;
 
-    if (c->lane == TXN_LANE_SLOW)
+    if (c->lane == TXN_LANE_SLOW) {
         fair_queue_rewind(l->turns);
-    else
-        fair_queue_begin(l->turns,
-                         instant_since(s->now, TAILQ_FIRST(&l->queue)->queued));
+        return;
+    }
+    promote_overdue(s, l);
+    fair_queue_begin(l->turns,
+                     instant_since(s->now, TAILQ_FIRST(&l->queue)->queued));
 }
 
 /* Returns the next transaction that is running or could run, in either lane. */
@@ -80,19 +105,24 @@ static uintptr_t slow_turn(const struct txn_lanes *l, const struct txn *x)
  * probably slow too: they would all be tried first, and time out meanwhile. */
 static struct txn *next_slow(struct shard *s, struct txn_lanes *l)
 {
-    struct txn *first = NULL, *x;
+    struct txn *first = NULL, *in_line = NULL, *x;
     instant oldest = INSTANT_NEVER;
-    bool has_turn = false;
+    bool has_turn, by_age;
 
     while ((x = next_ready(s, l))) {
         if (x->in_round || lanes_choose(s, x) != TXN_LANE_SLOW)
             continue;
         oldest = instant_min(oldest, x->queued);
+        if (!in_line || fair_queue_is_ahead(&x->turn, &in_line->turn))
+            in_line = x;
         if (!first || slow_turn(l, x) < slow_turn(l, first))
             first = x;
     }
     if (!(l->has_slow = first))
         return NULL;
+    has_turn = by_age = !l->was_by_age && is_overdue(s, oldest);
+    if (by_age)
+        first = in_line;
     for (fair_queue_rewind(l->turns); (x = next_ready(s, l));) {
         has_turn |= x == first;
         if ((x->in_round || x->blocker) && x->turn.kind != first->turn.kind &&
@@ -101,7 +131,8 @@ static struct txn *next_slow(struct shard *s, struct txn_lanes *l)
                         : x->queued.ms < oldest.ms))
             return NULL;
     }
-    l->slow_kind = (uintptr_t)first->turn.kind;
+    if (!(l->was_by_age = by_age))
+        l->slow_kind = (uintptr_t)first->turn.kind;
     return first;
 }
 

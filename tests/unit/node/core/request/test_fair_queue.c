@@ -116,6 +116,25 @@ QUEUE_TEST(a_kind_that_fills_batches_pays_for_their_commits)
     assert_true(second->ended);
 }
 
+/* Would break: each new kind starts without debt, and virtual time stops. */
+QUEUE_TEST(ever_new_kinds_do_not_starve_an_old_one)
+{
+    const struct request_of_test *second;
+
+    add(0, 0, 20);
+    second = add(0, 0, 20);
+    for (unsigned i = 1; i < 100; i++) {
+        struct request_of_test *x;
+
+        add(i, (char)i, 0);
+        fair_queue_begin(queue, MS(0));
+        x = next();
+        fair_queue_take(queue, &x->turn);
+        finish(x, 1);
+    }
+    assert_true(second->ended);
+}
+
 QUEUE_TEST(cheap_pipelines_of_mixed_kinds_fill_their_batches)
 {
     for (unsigned i = 0; i < 4 * BATCH_MAX; i++)
