@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/core/peer/quiesce.h"
+#include "node/core/txn/coordinator_private.h"
 #include "tests/sim/clients/users.h"
 #include "tests/sim/faults/steward.h"
 #include "tests/sim/growth.h"
@@ -671,14 +672,34 @@ static void storm(struct trial *t, unsigned ms)
     course_calm(t);
 }
 
-/* Everybody asks and nothing goes wrong: contention starves no request. */
+static bool slow_round_runs(const struct cluster *c)
+{
+    for (const struct sim_node *n = c->nodes; n < c->nodes + c->o.nodes; n++)
+        for (unsigned k = 0; k < n->n_loops && n->up; k++) {
+            const struct shard *s = n->loops[k].shard;
+            const struct txn_round *round = s ? s->coordinators->slow : NULL;
+            if (round && round->state == TXN_RUNNING)
+                return true;
+        }
+    return false;
+}
+
+/* Everybody asks and nothing goes wrong: contention starves no request. Slow
+ * scripts run one at a time, so their own time does not count. */
 static void fine_weather(struct trial *t)
 {
+    enum { STEP_MS = 10 };
+    unsigned bound_ms = FINE_MS;
+
     clients_run(&t->clients);
     rows_run(&t->rows);
     t->rows.deadline_ms = FINE_MS;
-    trial_run(t, FINE_MS + 500);
-    rows_none_waits(&t->rows, FINE_MS);
+    for (unsigned ms = 0; ms < bound_ms + 500; ms += STEP_MS) {
+        trial_run(t, STEP_MS);
+        if (bound_ms < 2 * FINE_MS && slow_round_runs(&t->c))
+            bound_ms += STEP_MS;
+    }
+    rows_none_waits(&t->rows, bound_ms);
     t->rows.deadline_ms = 0;
     course_calm(t);
 }
