@@ -476,7 +476,9 @@ void machine_run(struct doing *d, const struct operation *o, struct result *r)
 {
     const struct machine_operation *row = machine_operation(o->op);
 
-    if (!gate_is_open(&d->m->gate, d->s->clock_ms) && !read_only_admits(d, o)) {
+    /* machine_once_first() refuses a write with an ID, unless it has run. */
+    if (!gate_is_open(&d->m->gate, d->s->clock_ms) && !read_only_admits(d, o) &&
+        !(row->scope == OF_KEY && once_of(o))) {
         r->status = STATUS_READONLY;
         return;
     }

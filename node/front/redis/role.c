@@ -70,7 +70,8 @@ bool redis_role_refuses(const struct redis_client *c,
     return (what->flags & (REDIS_WRITE | REDIS_SCRIPT | REDIS_HIDDEN)) ==
                REDIS_WRITE &&
            stays_read_only(role_of(c->door->l)) &&
-           !(c->over_http && c->gateway.session.sequence) &&
+           !(c->over_http &&
+             (c->gateway.session.sequence || c->gateway.has_id)) &&
            !redis_role_is_changing(c);
 }
 

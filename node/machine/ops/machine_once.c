@@ -74,6 +74,8 @@ bool machine_once_first(struct doing *d, const struct operation *o,
         repeat(s, kept, r);
     } else if (verdict == GUARD_REUSED) {
         r->status = STATUS_REUSED;
+    } else if (!gate_is_open(&d->m->gate, s->clock_ms)) {
+        r->status = STATUS_READONLY;
     } else if (s->entry_once > s->bytes_max) {
         r->status = STATUS_BUSY;
     } else if (once->flags & ONCE_CLAIM) {

@@ -7,8 +7,8 @@
 #include "node/machine/state/guard_record.h"
 
 /* Returns true if `o` is to run. Otherwise `r` is its first reply, REUSED, a
- * claim's CROSS_GROUP, or a refusal of machine_may_use(). machine_fence_need()
- * must have named its record. */
+ * claim's CROSS_GROUP, READONLY, or a refusal of machine_may_use().
+ * machine_fence_need() must have named its record. */
 bool machine_once_first(struct doing *d, const struct operation *o,
                         struct result *r);
 /* Keeps `r`, the result of `o`, if once_keeps() says so. */

@@ -93,8 +93,19 @@ def a_former_primary_sends_its_clients_away():
     """Breaks if a pool, subscriber or worker stays with the old cluster, or if
     an HTTP retry executes twice."""
     def increment(http):
+        for i, (path, body) in enumerate(4 * [
+                ("/v1/kv/k{}?incr=1", None), ("/redis/incr/r{}", None),
+                ("/redis/pipeline", [["INCR", "p"], ["DECR", "q2"]]),
+                ("/v1/txn", {"then": [{"op": "incr", "key": key}
+                                      for key in "abcd"]})]):
+            got = http.request("POST", path.format(i), body,
+                               {"Idempotency-Key": f"k{i}"})
+            expect(got.status == 200 and
+                   got.body == replies.setdefault(i, got.body), (path, got))
         return http.request("POST", "/redis", ["INCR", "n"],
                             {"Idempotency-Key": "a" * 20}).json()
+
+    replies = {}
 
     with regions(options=["--http-api"]) as (east, west), \
             Http(east.nodes[1]) as old, Http(west.nodes[1]) as new:

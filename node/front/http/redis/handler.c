@@ -329,7 +329,8 @@ static void run_guarded(struct keyed_job *k)
 
     if (!k->client) {
         upstash_request_guard(&k->request, slice_str(k->id));
-        run(k->all, k->x, &k->request, (struct redis_gateway_options){0});
+        run(k->all, k->x, &k->request,
+            (struct redis_gateway_options){.has_id = true});
         keyed_job_free(k);
         return;
     }

@@ -30,6 +30,7 @@ struct redis_gateway_options {
     size_t transaction; /* bytes from MULTI through EXEC; 0 without MULTI */
     /* For requests with an idempotency key. */
     struct session session; /* of the only write (http/claim.h), or zero */
+    bool has_id;            /* the commands are guarded with it */
     bool repeated;          /* an earlier request had the same key */
     bool claimed;           /* `repeated` covers what no guard does */
 };

@@ -120,12 +120,12 @@ bool script_guard_begin(struct script_context *c, const struct operation *guard,
 
     if (c->level && c->level < LEVEL_OF_GUARDS)
         script_context_stop(c, STATUS_WRONG_VERSION, NULL);
-    if (c->read_only)
-        script_context_stop(c, STATUS_READONLY, NULL);
     if (once && !c->stop) {
         record = find(c, once_name(once), HELD_WHOLE).record;
         verdict = once_verdict(record, once, c->clock_ms);
     }
+    if (c->read_only && verdict == GUARD_RAN && !c->stop)
+        script_context_stop(c, STATUS_READONLY, NULL);
     *reply = (struct operation_reply){0};
     if (verdict == GUARD_REUSED)
         reply->status = STATUS_REUSED;
