@@ -27,8 +27,7 @@ enum coat_status embedded_submit(struct coat_client *c,
                                  coat_on_reply *on_reply, void *user);
 
 /* Gives the client's next write its caller's ID (engine/once.h). Copies `once`;
- * NULL or a zeroed one is none. An empty fingerprint becomes that of the write.
- * The write expires after ONCE_ATTEMPT_MS. */
+ * NULL or a zeroed one is none. An empty fingerprint becomes the write's. */
 void embedded_client_once(struct coat_client *c, const struct once *once);
 /* Sends only a claim, with these further flags. A new record's reply is
  * CROSS_GROUP with `version`. */

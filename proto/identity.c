@@ -101,13 +101,11 @@ bool identity_mistimed(const struct request_id *id, enum status why,
 /* At least as long as what was given up is; but a wrong idea of the time that
  * has been mended since must not stay in it. */
 static uint64_t not_after(const struct identity *i, instant now,
-                          duration remaining, instant until)
+                          duration remaining)
 {
     uint64_t clock = now.ms + (uint64_t)i->ahead;
     uint64_t own = clock + MIN_OF(remaining.ms + LATER_MS, (uint64_t)AHEAD_MS);
 
-    if (until.ms)
-        own = MIN_OF(own, until.ms + (uint64_t)i->ahead);
     return MAX_OF(own, MIN_OF(i->open_until, clock + AHEAD_MS));
 }
 
@@ -121,7 +119,7 @@ void identity_session(struct identity *i, struct request_id *id, instant now,
     memcpy(out->client, i->client, sizeof out->client);
     out->acknowledged = MIN_OF(oldest, id->sequence);
     if (!id->not_after) {
-        id->not_after = not_after(i, now, remaining, id->until);
+        id->not_after = not_after(i, now, remaining);
         id->acknowledged = out->acknowledged;
     }
     out->not_after = id->not_after;

@@ -33,7 +33,6 @@ struct request_id {
     uint64_t sequence;
     uint64_t not_after;    /* 0: not sent yet */
     uint64_t acknowledged; /* as its first try said */
-    instant until;         /* set by the owner: caps `not_after`; 0: no cap */
     struct request_id *older, *newer;
 };
 

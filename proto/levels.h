@@ -11,7 +11,8 @@ enum {
     LEVEL_OF_DEFAULT_TTL_EVERYWHERE = 11, /* also for INCR, APPEND and SETBIT */
     LEVEL_OF_DROPPED_WRITES = 11, /* a leader hears that their client left */
     LEVEL_OF_EXPIRING_READS = 11, /* a forward says that its client gives up */
-    LEVEL_OF_GUARDS = 11, /* any write takes an ID and a fencing token */
+    LEVEL_OF_GUARDS = 11, /* any write takes an ID and a fencing token; named
+                           * waiters of locks; COAT.CHANGES */
     LEVEL_OF_LISTING_STEPS = 11, /* KEYS and the like run inside a MULTI */
     LEVEL_OF_REPLICA_PORTS = 11, /* the map has them */
     LEVEL_OF_REQUIRED_LOGINS = 11, /* the cluster remembers that it has them */

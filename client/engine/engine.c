@@ -258,14 +258,11 @@ static bool is_early(struct coat_client *c, const struct request *r)
     return w;
 }
 
-/* A group has a second identity for writes with an ID. Their time is short, and
- * another write that was given up would prolong it (identity.h). */
 struct identity *engine_identity(struct coat_client *c, const struct request *r)
 {
     return r->by ? r->by
                  : identities_of(&c->identities,
-                                 2 * c->routes.map->owner[engine_slot(c, r)] +
-                                     !!r->once);
+                                 c->routes.map->owner[engine_slot(c, r)]);
 }
 
 bool engine_is_chained(const struct request *r)
@@ -618,7 +615,6 @@ static bool mistimed(struct coat_client *c, struct request *r,
                      const struct outcome *o)
 {
     if (!r->by || r->order.doubtful ||
-        (r->once && instant_reached(engine_now(c), r->session.until)) ||
         r->attempts >= c->settings.attempts_max ||
         !identity_mistimed(&r->session, o->status, o->clock))
         return false;

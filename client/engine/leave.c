@@ -76,10 +76,10 @@ void leave_groups(struct coat_client *c)
 
     if (!c->routes.map)
         return;
-    for (uint32_t at = 0; at < c->identities.n; at++) {
-        const struct identity *i = c->identities.v[at];
+    for (uint32_t group = 0; group < c->identities.n; group++) {
+        const struct identity *i = c->identities.v[group];
         if (i && !identity_is_open(i, now))
-            said |= leave(c, at / 2, i); /* see engine_identity() */
+            said |= leave(c, group, i);
     }
     if (said) /* what waits is dropped with its connection */
         conn_set_flush(c->set);

@@ -67,8 +67,6 @@ static void stamp(struct coat_client *c, struct request *r, instant now,
         identity_unpin(&r->pin);
         r->by = engine_identity(c, r);
         identity_add(r->by, &r->session);
-        if (r->once)
-            r->session.until = instant_add(r->began, MS(ONCE_ATTEMPT_MS));
     }
     identity_stamp(r->by, &r->session, &r->payload, now, remaining);
 }

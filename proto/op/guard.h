@@ -37,11 +37,10 @@ enum {
     ONCE_NAME_BYTES = 4 + ONCE_DIGEST_BYTES, /* a hash tag comes first */
     ONCE_BYTES = 1 + ONCE_DIGEST_BYTES + ONCE_NAME_BYTES,
     ONCE_ID_MAX = 255,
-    /* A write can be repeated for so long. Its record lasts until an attempt
+    /* A write can be repeated for so long. Its record lasts until a session
      * that began by then has expired. */
     ONCE_MS = 270000,
-    ONCE_ATTEMPT_MS = 60000,
-    ONCE_RECORD_MS = ONCE_MS + ONCE_ATTEMPT_MS,
+    ONCE_RECORD_MS = ONCE_MS + SESSION_AHEAD_MAX_MS,
 };
 
 enum once_flag {

@@ -67,6 +67,7 @@
 #ifndef PROTO_OP_ROUND_H
 #define PROTO_OP_ROUND_H
 
+#include "proto/op/guard.h"
 #include "proto/op/handover.h"
 #include "proto/op/operation.h"
 #include "proto/slot_set.h"
@@ -295,7 +296,7 @@ enum {
     VERSION_MARK_TAG = 0x7fff, /* top bits that no version reaches */
     RECEIPT_KEY_BYTES = 15,
     /* A receipt outlasts every session and guard record of its round. */
-    RECEIPT_MS = SESSION_AHEAD_MAX_MS + 30000 + 2 * GROUP_SKEW_MAX_MS,
+    RECEIPT_MS = ONCE_RECORD_MS + 2 * GROUP_SKEW_MAX_MS,
 };
 
 static inline bool version_is_mark(uint64_t version)

@@ -457,11 +457,9 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         keyspace_meter_count(&l->keyspace_meter, map, q.keyspace);
     cmd->timing.in_keyspace = true;
     w = write ? redis_write_place(cmd, part) : &cmd->write;
-    if (write && !w->by) {
-        /* Few scripts take anything, and their clients must move on. */
+    /* Few scripts take anything, and their clients must be able to move on. */
+    if (write && !w->by)
         w->takes = operation_takes(o, false);
-        w->has_id = operation_guards(o) & OPERATION_ONCE;
-    }
     if (write && !redis_write_begin(cmd, part, group, now, &q.session)) {
         redis_retry_later(cmd, part, STATUS_BUSY);
         return;

@@ -80,7 +80,6 @@ struct redis_write {
     struct write_chain *chain; /* while an attempt is in one */
     bool lost;                 /* it may have been executed */
     bool takes;                /* proto/call/takes.h */
-    bool has_id;               /* proto/op/guard.h */
     bool voided;               /* a no-op was sent to cancel it: retry.c */
 };
 

@@ -15,7 +15,6 @@
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 #include "proto/call/takes.h"
-#include "proto/op/guard.h"
 
 /* After a change of leader, a lost write's retry is logged only when all
  * earlier entries are applied. Its session must outlast that, and
@@ -67,9 +66,6 @@ void redis_write_session(struct redis_senders *s, struct redis_write *w,
             identity_told(w->by, now, clock_ms);
         identity_add(w->by, &w->id);
     }
-    /* It must expire before the record of another copy does. */
-    if (w->has_id && !w->id.not_after)
-        w->id.until = instant_add(now, MS(ONCE_ATTEMPT_MS));
     identity_session(w->by, &w->id, now,
                      MS(w->takes ? TAKE_WAIT_MS : SESSION_MS), out);
 }

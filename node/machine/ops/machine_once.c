@@ -3,10 +3,6 @@
 
 #include "proto/call/answer.h"
 #include "proto/call/calls.h"
-#include "proto/op/round.h"
-
-static_assert(RECEIPT_MS >= ONCE_RECORD_MS + 2 * GROUP_SKEW_MAX_MS,
-              "a kept reply may have marks");
 
 /* Writes the record of `once`. `r` may lie in the set, which moves. */
 static void put(struct doing *d, const struct once *once,

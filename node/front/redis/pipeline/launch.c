@@ -58,7 +58,6 @@ static bool is_alone(struct redis *d, const struct redis_command *what,
 
     /* A leader sends a guarded message, which others could then overtake. */
     if (what->flags & REDIS_ALONE ||
-        (what->flags & REDIS_WRITE && what->flags & REDIS_NO_MULTI) ||
         (a->guard && what->flags & REDIS_PUBLISHES) ||
         (what->last < 0 && a->n / (uint32_t)what->step > REDIS_WINDOW))
         return true;

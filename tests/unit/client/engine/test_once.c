@@ -119,20 +119,6 @@ DRIVEN_TEST(a_claim_that_finds_a_result_ends_the_write)
     assert_int_equal(a.status, COAT_NOT_MET);
 }
 
-/* Breaks if a late copy can outlive the record of the first. */
-DRIVEN_TEST(a_slow_claim_leaves_the_write_less_time)
-{
-    start_write(false);
-    pass(20000);
-    t->c->settings.attempts_max = 1000;
-    for (unsigned i = 0; i < t->f.n_nodes; i++)
-        while (t->f.nodes[i].n_held)
-            buf_release(&t->f.nodes[i].held[--t->f.nodes[i].n_held].payload);
-    must_be_claim(answer(STATUS_CROSS_GROUP, false));
-    assert_in_range(answer(STATUS_OK, false).session.not_after, FAKE_CLOCK,
-                    FAKE_CLOCK + ONCE_ATTEMPT_MS - 20000 + 10);
-}
-
 static void on_count(enum coat_status status, uint64_t count,
                      const char *detail UNUSED, void *user UNUSED)
 {

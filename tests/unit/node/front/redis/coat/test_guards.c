@@ -51,13 +51,6 @@ ANSWERING_TEST(a_call_keeps_its_guard_when_its_id_has_moved)
     staged_hears(client, "-REUSED the ID was used for a different request\r\n");
 }
 
-/* Breaks if a copy can run after the record of another has expired. */
-ANSWERING_TEST(an_attempt_expires_in_time)
-{
-    assert_begins("coat.once {a}1 lpop a");
-    assert_in_range(asked[0].session.not_after, CLOCK, CLOCK + ONCE_ATTEMPT_MS);
-}
-
 /* Breaks if the leader takes the retry for a first attempt, and answers it
  * without the log while the lost one may still run. */
 ANSWERING_TEST(a_lost_attempt_of_a_pop_is_not_the_first_again)
