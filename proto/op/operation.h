@@ -86,7 +86,8 @@
  *   u16 compares | u16 then | u16 else | u16 0 | compares | then | else
  *   compare:  u8 what (operation_compare) | u8 relation | u16 key size |
  *             u32 value size | u64 number | key | value
- *   then, else: operations (without IF_FENCE and TRANSACT inside)
+ *   then, else: operations (without IF_FENCE, ONCE and TRANSACT inside). With
+ *             ANY_GROUP, from level 11, also CALL and LOOK
  *
  * A fence is the transaction's own: IF_FENCE of TRANSACT, for its `key`, which
  * need not be one of those inside. FENCED before anything is compared.
