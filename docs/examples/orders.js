@@ -1,7 +1,7 @@
 // orders.js [URL...] - an order service that survives failed nodes.
 //
 // It answers one line for each line of its input:
-//   create ID ITEM   records the order once, however often it is sent
+//   create ID ITEM   records the order once, if repeated within 270 s
 //   ship ID          ships it once, however many services try
 //   settings         prints its mirror of the keys `setting:*`
 'use strict';
@@ -93,9 +93,13 @@ const store = new Store(), mirror = new Mirror();
 
 /** @type {(order: string, item: string) => Promise<string>} */
 async function create(order, item) {
-  await store.send(['COAT.ONCE', `create:${order}`],
-    ['HSET', `order:${order}`, 'item', item, 'state', 'new'],
-    ['RPUSH', 'orders', order]);
+  try {
+    await store.send(['COAT.ONCE', `create:${order}`], ['RPUSH', 'orders', order],
+      ['HSET', `order:${order}`, 'item', item, 'state', 'new']);
+  } catch (error) {
+    if (error.message.startsWith('REUSED ')) return `order ${order} has another item`;
+    throw error;
+  }
   return `created ${order}`;
 }
 

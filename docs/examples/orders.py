@@ -1,7 +1,7 @@
 """orders.py [URL...] - an order service that survives failed nodes.
 
 It answers one line for each line of its input:
-  create ID ITEM   records the order once, however often it is sent
+  create ID ITEM   records the order once, if repeated within 270 s
   ship ID          ships it once, however many services try
   settings         prints its mirror of the keys `setting:*`"""
 import json
@@ -18,7 +18,7 @@ from redis.exceptions import ClusterDownError, TryAgainError
 URLS = sys.argv[1:] or ["redis://127.0.0.1:7412"]
 PREFIX = "setting:"
 RETRY_SECONDS = 240  # the cluster remembers an ID for 270
-Command = list[str | int]
+Command = list[Any]
 
 
 def has_code(error: Exception, codes: str) -> bool:
@@ -58,16 +58,14 @@ class Store:
 
 
 def apply(changes: list[Any], to: dict[str, str]) -> dict[str, str]:
-    """Returns a copy of `to` with these keys or changes."""
-    to = dict(to)
+    to = dict(to)  # the other thread may be reading it
     for change in changes:
         if isinstance(change, list):  # RESP2 has no maps
             change = dict(zip(change[::2], change[1::2]))
         name = change["key"].removeprefix(PREFIX)
+        to.pop(name, None)
         if "value" in change:
             to[name] = change["value"]
-        else:
-            to.pop(name, None)
     return to
 
 
@@ -82,13 +80,11 @@ class Mirror:
     def scan(self) -> None:
         values: dict[str, str] = {}
         options: Command = []
-        while True:
+        while options != ["CURSOR", None]:
             cursor, self.position, keys = self.store.send(
                 ["COAT.SCAN", PREFIX, *options])
             values, options = apply(keys, values), ["CURSOR", cursor]
-            if cursor is None:
-                self.values = values
-                return
+        self.values = values
 
     def follow(self) -> None:
         while True:
@@ -103,9 +99,13 @@ class Mirror:
 
 
 def create(order: str, item: str) -> str:
-    store.send(["COAT.ONCE", f"create:{order}"],
-               ["HSET", f"order:{order}", "item", item, "state", "new"],
-               ["RPUSH", "orders", order])
+    try:
+        store.send(["COAT.ONCE", f"create:{order}"], ["RPUSH", "orders", order],
+                   ["HSET", f"order:{order}", "item", item, "state", "new"])
+    except redis.ResponseError as error:
+        if has_code(error, "REUSED"):
+            return f"order {order} has another item"
+        raise
     return f"created {order}"
 
 
@@ -137,12 +137,12 @@ def ship(order: str) -> str:
 
 store, mirror = Store(), Mirror()
 for line in sys.stdin:
+    answer = "expected create ID ITEM, ship ID or settings"
     match line.split():
         case ["create", order, item]:
-            print(create(order, item), flush=True)
+            answer = create(order, item)
         case ["ship", order]:
-            print(ship(order), flush=True)
+            answer = ship(order)
         case ["settings"]:
-            print(json.dumps(mirror.values), flush=True)
-        case _:
-            print("expected create ID ITEM, ship ID or settings", flush=True)
+            answer = json.dumps(mirror.values)
+    print(answer, flush=True)

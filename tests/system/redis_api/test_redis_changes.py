@@ -50,11 +50,13 @@ def changes_have_their_values_and_options():
         start, found = changes(r, "k", "$", *options)
         expect(not found, found)
         r.close()  # the group goes on recording
-        w.pipeline([("SET", "k", 1), ("SET", "other", 1), ("SET", "k", ""),
+        w.pipeline([("MULTI",), ("SET", "k", 1), ("SET", "other", 1),
+                    ("SET", "k", ""),
                     ("JSON.SET", "kd", "$", "[1]"), ("HSET", "kh", "f", 1),
-                    ("DEL", "kd")])
+                    ("DEL", "kd"), ("EXEC",)])
         cursor, found = changes(w, "k", start, *options)
         expect([c.pop("version").isdigit() for c in found] == [True] * 5, found)
+        expect([c.pop("index", 0) for c in found] == [*range(5)], found)
         put = {"event": b"put", "key": b"k", "type": b"string"}
         expect(found == [
             put | {"value": b"1", "previous": None},

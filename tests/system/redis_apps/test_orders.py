@@ -62,6 +62,8 @@ class Customers:
         while not self.stopping.is_set():
             n = self.orders
             for line, answer in ((f"create {n} book", f"created {n}"),
+                                 (f"create {n} pen",
+                                  f"order {n} has another item"),
                                  (f"ship {n}", f"shipped {n}")):
                 got = set(ask_all(self.services, line))
                 expect(got == {answer}, f"{line}: {got}")

@@ -107,7 +107,7 @@ static void gather(struct follower *f, const struct coat_event *e)
         put ? value_type_name(e->type == COAT_PUT_OMITTED ? 0 : e->type) : NULL,
         e->value.size ||
             (put && !e->type && !(f->query.flags & COAT_WATCH_KEYS_ONLY)),
-        flags);
+        flags, coat_watch_index(f->watch));
     f->all->gathered += f->list.bytes.size - before;
     if (f->query.flags & COAT_WATCH_TRANSACTIONS && !(flags & COAT_CHANGE_LAST))
         return;

@@ -38,7 +38,7 @@ void changes_fail(struct redis_cmd *cmd, enum coat_status st,
  * coat_change_flag, and `type` is NULL for a key that is gone. */
 void changes_add(struct changes_list *list, unsigned protocol,
                  const struct coat_event *e, const char *type, bool has_value,
-                 unsigned flags);
+                 unsigned flags, uint32_t index);
 /* Returns true if the loop has memory for a list of this size. */
 bool changes_fit(const struct redis *d, size_t others, size_t bytes);
 

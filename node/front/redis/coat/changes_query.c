@@ -139,7 +139,7 @@ static void add_mark(struct buf *out, const char *name, bool is_set)
 
 void changes_add(struct changes_list *list, unsigned protocol,
                  const struct coat_event *e, const char *type, bool has_value,
-                 unsigned flags)
+                 unsigned flags, uint32_t index)
 {
     static const char *const events[] = {[COAT_EVENT_PUT] = "put",
                                          [COAT_EVENT_DELETE] = "delete",
@@ -152,12 +152,16 @@ void changes_add(struct changes_list *list, unsigned protocol,
     list->count++;
     resp_map(out, protocol,
              2u + !!e->kind + !!type + has_value + evicted + !!e->before +
-                 (unsigned)__builtin_popcount(flags));
+                 !!index + (unsigned)__builtin_popcount(flags));
     if (e->kind)
         add_field(out, "event", COAT_STR(events[e->kind]));
     add_field(out, "key", e->key);
     snprintf(version, sizeof version, "%" PRIu64, e->version);
     add_field(out, "version", COAT_STR(version));
+    if (index) {
+        resp_bulk_text(out, "index");
+        resp_integer(out, index);
+    }
     if (type)
         add_field(out, "type", COAT_STR(type));
     if (has_value)

@@ -85,7 +85,8 @@ static void on_entry(const struct coat_entry *e, void *user)
                     type, (string && values) || e->value.size,
                     values && e->value.size < e->value_size
                         ? COAT_CHANGE_OMITTED
-                        : 0);
+                        : 0,
+                    0);
         buf_clear(&s->last);
         buf_append(&s->last, e->key.data, e->key.size);
     }
