@@ -49,6 +49,20 @@ static void send_loopback(struct shard *s, const struct move_message *m)
     mover_wake_by(s, s->now);
 }
 
+/* A flood can keep the connection full, so a move may exceed its limit, and by
+ * more than Raft may. The allowance bounds the retries on a stalled link. */
+static bool take_room(struct peer *p, size_t size)
+{
+    const size_t half = budget(BUDGET_PEER_OUTPUT) / 2;
+
+    if (!peers_crowded(p))
+        return true;
+    if (size > half || p->beyond + size > 3 * half)
+        return false;
+    p->beyond += size;
+    return true;
+}
+
 void mover_send(struct shard *s, struct move_way to,
                 const struct move_message *m)
 {
@@ -66,10 +80,10 @@ void mover_send(struct shard *s, struct move_way to,
     p = peers_find(s, to.node, to.shard);
     if (!p || !p->up[by])
         return;
-    /* A flood can keep the connection full, so a move does not wait for room.
-     * It asks for one page at a time, and only a huge one could overflow it. */
-    if (m->about == MOVE_ABOUT_PAGE && peers_crowded(p) &&
-        m->body.size > budget(BUDGET_PEER_OUTPUT) / 2) {
+    if (by == CHANNEL_BULK && !take_room(p, m->body.size)) {
+        /* BUSY replaces a page. Any other message is dropped, and retried. */
+        if (m->about != MOVE_ABOUT_PAGE || !m->answers)
+            return;
         busy.status = STATUS_BUSY;
         busy.body = slice_of(NULL, 0);
         m = &busy;

@@ -133,7 +133,7 @@ TEST(a_coordinator_passes_a_crowded_link)
 
 /* Would break: a question about a move that found no room leaves without its
  * body. Who gets it takes its sender for broken, and all that is under way
- * between the two nodes is lost. */
+ * between the two nodes is lost. Or retries pile up on a stalled link. */
 TEST(a_crowded_peer_is_not_asked_by_half)
 {
     static const uint8_t at[MOVE_CONTROL_BYTES + 1];
@@ -143,15 +143,21 @@ TEST(a_crowded_peer_is_not_asked_by_half)
     struct sim_node *leader, *other;
     struct shard *s;
     struct peer *p;
-    size_t before;
+    size_t before, queued, limit;
 
     leader = settled_leader(&o);
     other = trial_other(&t, leader);
     s = leader->loops[0].shard;
     p = peers_find(s, other->id, 0);
+    limit = budget(BUDGET_PEER_OUTPUT);
     tell_full(leader, other->id, true);
     before = p->out[CHANNEL_CONTROL].size;
-    mover_send(s, (struct move_way){other->id, 0}, &m);
+    queued = p->out[CHANNEL_BULK].size;
+    /* Retries pass until their allowance is used up. */
+    for (size_t n = 0; n < 2 * limit; n += sizeof at)
+        mover_send(s, (struct move_way){other->id, 0}, &m);
+    assert_in_range(p->out[CHANNEL_BULK].size - queued, limit, 2 * limit - 1);
+    p->out[CHANNEL_BULK].size = queued; /* they ask about no real move */
     assert_int_equal(p->out[CHANNEL_CONTROL].size, before);
     m.answers = true; /* a page: BUSY says that there will be none */
     mover_send(s, (struct move_way){other->id, 0}, &m);
