@@ -54,16 +54,26 @@ static bool is_overdue(const struct shard *s, instant oldest)
     return instant_since(s->now, oldest).ms >= OVERDUE_MS;
 }
 
+/* The kind that keeps the slow lane busy waits for that lane. Trying more of it
+ * would gain nothing, and use up the gaps between the slow rounds. */
+static bool may_promote(const struct shard *s, const struct txn_lanes *l,
+                        const struct txn *x)
+{
+    return lanes_choose(s, x) == TXN_LANE_QUICK &&
+           ((uintptr_t)x->turn.kind != l->slow_kind ||
+            !(l->has_slow || l->slow.round));
+}
+
 static void promote_overdue(const struct shard *s, const struct txn_lanes *l)
 {
     const struct txn *x = TAILQ_FIRST(&l->queue);
 
-    while (x && lanes_choose(s, x) != TXN_LANE_QUICK)
+    while (x && !may_promote(s, l, x))
         x = TAILQ_NEXT(x, in_queue);
     if (!x || !is_overdue(s, x->queued))
         return;
     for (; x; x = TAILQ_NEXT(x, in_queue))
-        if (lanes_choose(s, x) == TXN_LANE_QUICK)
+        if (may_promote(s, l, x))
             fair_queue_promote(l->turns, &x->turn);
 }
 
