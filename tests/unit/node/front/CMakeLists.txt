@@ -98,7 +98,7 @@ foreach(t backpressure pubsub_deliveries database admin_cluster across reread
   foreach(f conn_begin_bytes conn_end_bytes conn_pending conn_set_pending
           conn_closing conn_close conn_peer conn_pause conn_resume node_now
           shard_map authorize_internal links_send_message progress_reported
-          progress_of_owner conn_batch_max
+          progress_of_owner conn_batch_max conn_quantum
           progress_reported_for conn_gather conn_hold links_reach_all)
     target_link_options(unit_node_front_redis_${t} PRIVATE -Wl,--wrap=${f})
   endforeach()

@@ -30,6 +30,7 @@ void close_conn(struct conn *c, enum status why, const char *detail)
 void peer_of(const struct conn *c, char *text) IN_PLACE_OF(conn_peer);
 void pause_conn(struct conn *c) IN_PLACE_OF(conn_pause);
 unsigned batch_max(const struct conn *c) IN_PLACE_OF(conn_batch_max);
+unsigned quantum_of(const struct conn *c) IN_PLACE_OF(conn_quantum);
 void gather_conn(struct conn *c) IN_PLACE_OF(conn_gather);
 void hold_conn(struct conn *c, conn_hold_check *check) IN_PLACE_OF(conn_hold);
 void resume_conn(struct conn *c) IN_PLACE_OF(conn_resume);
@@ -54,6 +55,11 @@ struct buf *begin_bytes(struct conn *c)
 }
 
 unsigned batch_max(const struct conn *c UNUSED)
+{
+    return UINT_MAX;
+}
+
+unsigned quantum_of(const struct conn *c UNUSED)
 {
     return UINT_MAX;
 }
