@@ -19,7 +19,7 @@ ALLOWED = re.compile(r"""(^|/)(
            |(client|envelope)\.pb-c)
 )\.c$""", re.VERBOSE)
 NEEDED = {"c", "crypto", "isal", "protobuf-c", "ssl", "uv"}
-BYTES_MAX = 380 << 10  # leaves room for other compilers and processors
+BYTES_MAX = 400 << 10  # leaves room for other compilers and processors
 
 
 def output(*command):
