@@ -594,7 +594,8 @@ int main(int argc, char **argv)
     faults = shared_memory(sizeof *faults);
     stands_by = !alone && fork_bystanders();
     open_poller();
-    for (long i = stands_by * n; i < n + stands_by * BYSTANDERS; i++) {
+    for (long i = stands_by ? n : 0; i < n + (stands_by ? BYSTANDERS : 0);
+         i++) {
         struct connection *c = &all[i];
         c->ring = i < n ? ring : others[http][i - n];
         c->size = i < n ? size : (long)strlen(c->ring);

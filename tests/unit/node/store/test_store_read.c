@@ -202,8 +202,8 @@ STORE_TEST(the_records_of_ids_stay_out_of_the_row_cache)
     struct store_value v;
 
     store_env_stats(f->env, &before);
-    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
-        once_place(&once, slot);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        once_place(&once, (uint16_t)slot);
         buf_clear(&key);
         layout_fence_key_append(&key, 0, once_name(&once));
         assert_int_equal(

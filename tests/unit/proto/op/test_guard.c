@@ -13,8 +13,8 @@ TEST(a_record_can_be_placed_in_any_slot)
     struct once once = {0};
 
     memset(once.name, '}', sizeof once.name);
-    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
-        once_place(&once, slot);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        once_place(&once, (uint16_t)slot);
         assert_int_equal(slot_of(once_name(&once)), slot);
     }
 }

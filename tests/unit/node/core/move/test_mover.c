@@ -327,7 +327,7 @@ TEST(a_move_advances_over_a_full_link)
 {
     uint64_t move = 1;
 
-    start_bulky(2 * MOVE_CONTROL_BYTES);
+    start_bulky((size_t)2 * MOVE_CONTROL_BYTES);
     assert_ptr_not_equal(trial_elect(&t, 1), trial_elect(&t, 2));
     moves_all(1, 2);
     trial_wait(&t, 25000, is_over_despite_full_links, &move, "the move");

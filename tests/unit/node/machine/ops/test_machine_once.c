@@ -241,7 +241,7 @@ RIG_TEST(an_entry_keeps_and_reads_a_bounded_number_of_bytes)
     rig_do(r, 1000, rig_op(OP_SET, "k", large, 0));
     r->step.bytes_max = ROOM;
     for (unsigned pass = 0; pass < 3; pass++) {
-        for (uint16_t id = 0; id < IDS; id++) {
+        for (unsigned id = 0; id < IDS; id++) {
             const struct operation o = under(
                 id, "nx",
                 rig_op(OP_SET, "k", "v",
